@@ -255,4 +255,5 @@ nav:
           - decisions/0088-toolchain.md
           - decisions/0089-names-and-plans.md
           - decisions/0090-valid-time-and-graph-types.md
+          - decisions/0091-statement-parser.md
   - FAQ: faq.md

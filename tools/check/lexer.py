@@ -7,7 +7,7 @@ import tree
 
 USERS = "tools/check/lexer_users.txt"
 FREE = ("src/sql/frontend/", "src/core/base/sql_")
-LEXER = re.compile(r"\bSql(?:Lexer|Reader)\b")
+LEXER = re.compile(r"\bSql(?:Lexer|Reader|Token)\b|\bparser::Tokens\b")
 
 
 def users(root: pathlib.Path) -> set[str]:

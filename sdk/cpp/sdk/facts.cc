@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "base/calendar.h"
 #include "base/hex.h"
 #include "base/joined.h"
 #include "base/json_text.h"
@@ -39,7 +40,7 @@ Result<KnownFacts> read_facts(Result<QueryRows> rows) {
     const auto time_at = [&](std::size_t column) {
         const auto moment = pgtypes::parse_moment(rows->text(column).value_or(""), {});
         const auto time_us = moment ? moment->utc_us(nullptr) : std::nullopt;
-        return time_us ? TimePoint((*time_us - (*time_us < 0 ? 999 : 0)) / 1000) : TimePoint();
+        return time_us ? TimePoint(floor_divide(*time_us, 1000)) : TimePoint();
     };
     KnownFacts facts;
     while (rows->next()) {

@@ -7,7 +7,7 @@
 
 #include "base/parse_number.h"
 #include "base/result.h"
-#include "base/sql_reader.h"
+#include "base/sql_words.h"
 #include "cli/progress.h"
 #include "port/run_all.h"
 
@@ -62,7 +62,7 @@ port::Task<void> show_index_build(Session* session, port::Endpoint broker, Index
 
 port::Task<client::Result<bool>> run_sql_with_progress(Session* session, client::SqlSession* sql,
                                                        std::string text, ResultStyle style) {
-    if (!SqlReader(text).take({"create", "index"}) || sql->is_in_transaction() ||
+    if (!starts_with_keywords(text, {"create", "index"}) || sql->is_in_transaction() ||
         ::isatty(STDERR_FILENO) != 1)
         co_return co_await run_sql(sql, std::move(text), style);
     IndexBuild build;

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "base/sql_lexer.h"
+#include "base/sql_words.h"
 #include "base/text.h"
 #include "base/trim.h"
 #include "cli/session.h"
@@ -168,22 +168,13 @@ std::string explanation(std::string_view head, std::string_view text) {
     return shown;
 }
 
-/// Whether the SQL has a SUBSCRIBE, whose unbounded result must be printed as it arrives.
-bool has_subscription(std::string_view text) {
-    SqlLexer lexer(text);
-    for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
-        if (token.is("subscribe")) return true;
-    }
-    return false;
-}
-
 }  // namespace
 
 port::Task<client::Result<bool>> run_sql(client::SqlSession* session, std::string text,
                                          ResultStyle style, RowWatcher watcher,
                                          std::function<void()> on_message) {
     DLOG_CO_TRY(co_await session->ask(text));
-    const bool is_endless = has_subscription(text);
+    const bool is_endless = has_keywords(text, {"subscribe"});
     if (is_endless) style.has_pager = false;
     ResultPrinter answer(text, style, std::move(watcher));
     for (;;) {

@@ -1,9 +1,7 @@
-/// Extracts topic names from the SQL queries that are stored in topic settings.
+/// The topics that belong to another topic, or that its settings name.
 #pragma once
 
 #include <string>
-#include <string_view>
-#include <vector>
 
 #include "transfer/topics.h"
 
@@ -21,8 +19,5 @@ namespace dlog::transfer {
 /// must not be selected automatically, because a topic's owner can name any topic in its settings,
 /// without a privilege on it.
 [[nodiscard]] bool is_part_of(const TopicDefinition& needed, const std::string& topic);
-
-/// Returns the names in the FROM clauses of a query. Some may be those of its own subqueries.
-[[nodiscard]] std::vector<std::string> relations_in(std::string_view query);
 
 }  // namespace dlog::transfer

@@ -7,8 +7,6 @@
 
 #include "base/result.h"
 #include "base/sorted.h"
-#include "base/sql_lexer.h"
-#include "base/sql_reader.h"
 #include "base/system_topics.h"
 #include "client/copies.h"
 #include "metadata/authors.h"
@@ -17,11 +15,11 @@
 #include "schema/columns.h"
 #include "schema/constraints.h"
 #include "schema/descriptor_settings.h"
+#include "schema/foreign_sql.h"
 #include "schema/live.h"
 #include "schema/metric_packs.h"
 #include "schema/pipeline.h"
 #include "schema/sequence.h"
-#include "schema/sql_parts.h"
 #include "transfer/catalog.h"
 #include "transfer/copied_settings.h"
 #include "transfer/describe_configs.h"
@@ -62,16 +60,6 @@ TopicDefinition define(const client::TopicInfo& topic, Described described,
         definition.settings[std::string(metadata::kMirrorOriginSetting)] = origin.text();
     }
     return definition;
-}
-
-void add_sequences(std::string_view columns, std::vector<std::string>& topics) {
-    SqlLexer lexer(columns);
-    for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
-        if (!token.is("nextval") || !lexer.next().is_sign('(')) continue;
-        const std::string text = lexer.next().value();
-        SqlReader name(text);
-        if (auto sequence = schema::take_relation(name)) topics.push_back(*std::move(sequence));
-    }
 }
 
 void add_constraints(const TopicDefinition& table, std::vector<std::string>& topics) {
@@ -176,8 +164,9 @@ Task<Result<std::vector<TopicDefinition>>> read_definitions(client::Cluster& clu
 }
 
 std::vector<std::string> needed_topics(const TopicDefinition& definition) {
-    std::vector<std::string> topics = relations_in(value_in(definition.settings, "view"));
-    add_sequences(value_in(definition.settings, schema::kSetting), topics);
+    std::vector<std::string> topics = schema::relations_in(value_in(definition.settings, "view"));
+    topics.append_range(
+        schema::sequences_named_in(value_in(definition.settings, schema::kSetting)));
     add_constraints(definition, topics);
     if (definition.is_live()) {
         const auto inputs =

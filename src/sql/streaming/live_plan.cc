@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/hex.h"
 #include "base/joined.h"
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "crypto/digest/hash.h"
 #include "ddl/syntax.h"
@@ -155,7 +156,7 @@ class LivePlanner {
         plan_strategy();
         const bool can_gain = plan_.way == Strategy::kWhole || (plan_.is_grouped && !plan_.merge);
         if (can_gain && inlined.query && !plan_.state_table.empty() && !plan_.is_timed &&
-            !contents_.has_collation && !ddl::mentions(text_, plan_.state_table))
+            !contents_.has_collation && !mentions(text_, plan_.state_table))
             attempt([&] { plan_stages(std::move(inlined.query)); });
     }
 
@@ -278,8 +279,8 @@ class LivePlanner {
         if (contents_.has_unnest && !plan_.is_continuous()) return "it has unnest";
         if (has_limit(select)) return "it has LIMIT";
         if (contents_.has_collation && !plan_.is_continuous()) return "it has COLLATE";
-        if ((ddl::mentions(text_, "_rest") || ddl::mentions(text_, "_error")) &&
-            !plan_.is_continuous() && !std::ranges::all_of(plan_.sources, &LiveSource::is_log))
+        if ((mentions(text_, "_rest") || mentions(text_, "_error")) && !plan_.is_continuous() &&
+            !std::ranges::all_of(plan_.sources, &LiveSource::is_log))
             return "it has _rest or _error";
         if (plan_.is_timed) return "it depends on the clock or on random values";
         for (const auto& modifier : select.modifiers)
@@ -509,7 +510,7 @@ class LivePlanner {
             // For a windowed view, changes to unused columns must not trigger a rebuild, which
             // would lose the windows whose records have been deleted.
             for (const contract::Field& field : topic->fields)
-                if (!first.clock || field.is_key || ddl::mentions(text_, field.name))
+                if (!first.clock || field.is_key || mentions(text_, field.name))
                     described += '\t' + field.name + ' ' + field.type + field.member_clause +
                                  generation_version(*topic, field) + (field.is_key ? " key" : "");
         }

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "ddl/views.h"
@@ -108,7 +109,7 @@ void replace_live_query(ddl::Database& database, LiveSession& session,
         if (plan.is_continuous()) {
             check_new_continuous(database, *existing, old, plan);
         } else {
-            const auto has = [&](const char* word) { return ddl::mentions(was.query, word); };
+            const auto has = [&](const char* word) { return mentions(was.query, word); };
             const bool names_window = has("tumble") || has("hop") || has("session");
             check_new_view(*existing, old ? old->has_windows : names_window, plan);
             if (fields_of(plan) != existing->fields) change.fields = fields_of(plan);

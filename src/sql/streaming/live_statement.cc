@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "base/sql_reader.h"
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "commands/ddl_statement.h"
 #include "contract/client.h"
@@ -138,19 +138,12 @@ class Reports final : public contract::Rows {
 
 class RefreshStatement final : public contract::Statement {
   public:
-    RefreshStatement(DuckSession& session, SqlReader reader, std::string_view tag)
-        : session_(session), tag_(tag) {
-        reader.take({"concurrently"});
-        name_ = value_or_raise(ddl::read_relation(reader));
-        is_endless_ = reader.take({"continuously"});
-        if (!is_endless_ && reader.take({"in", "round"})) {
-            round_ = live::parse_round(reader.peek().value());
-            if (!round_) raise(ddl::syntax_error(reader).error());
-            reader.skip();
-        }
-        reader.take({"with", "data"});
-        value_or_raise(ddl::expect_end(reader));
-    }
+    RefreshStatement(DuckSession& session, std::string tag, const parser::Refresh& refresh)
+        : session_(session),
+          tag_(std::move(tag)),
+          name_(refresh.name),
+          is_endless_(refresh.is_endless),
+          round_(refresh.round) {}
 
     std::string_view tag() const override { return tag_; }
     std::span<const contract::Column> parameters() const override { return {}; }
@@ -160,7 +153,7 @@ class RefreshStatement final : public contract::Statement {
 
     Result<ResultRowsPtr> run(ParameterValues /*values*/) override {
         return guarded(session_, [&]() -> ResultRowsPtr {
-            session_.expect_writable(std::string(tag_));
+            session_.expect_writable(tag_);
             contract::Log& log = *session_.state().log;
             TopicPtr topic = value_or_raise(log.find(name_));
             if (topic == nullptr &&
@@ -206,23 +199,11 @@ class RefreshStatement final : public contract::Statement {
     }
 
     DuckSession& session_;
-    const std::string_view tag_;
-    std::string name_;
-    bool is_endless_ = false;
-    std::optional<live::Round> round_;
+    const std::string tag_;
+    const std::string name_;
+    const bool is_endless_;
+    const std::optional<live::Round> round_;
 };
-
-/// Removes `WITH [NO] DATA` from the end of the text. Returns false for WITH NO DATA.
-bool take_data_clause(std::string_view& text) {
-    for (SqlReader reader(text); !reader.is_at_end(); reader.skip()) {
-        SqlReader ahead = reader;
-        const bool has_none = ahead.take({"with", "no", "data"});
-        if (!(has_none || ahead.take({"with", "data"})) || !ahead.is_at_end()) continue;
-        text = {text.data(), reader.peek().text.data()};
-        return !has_none;
-    }
-    return true;
-}
 
 bool has_query(const TopicPtr& view, const live::Definition& definition) {
     return view != nullptr &&
@@ -236,19 +217,16 @@ std::shared_ptr<contract::Log> transaction_log(DuckSession& session) {
 
 class CreateStatement final : public contract::Statement {
   public:
-    /// `text` is the rest of the statement after VIEW or QUERY.
-    CreateStatement(DuckSession& session, std::string_view text, bool is_continuous, bool replaces)
-        : session_(session), text_(text), is_continuous_(is_continuous), replaces_(replaces) {}
+    CreateStatement(DuckSession& session, std::string tag, parser::CreateLiveQuery statement)
+        : session_(session), tag_(std::move(tag)), statement_(std::move(statement)) {}
 
-    std::string_view tag() const override {
-        return is_continuous_ ? "CREATE CONTINUOUS QUERY" : "CREATE MATERIALIZED VIEW";
-    }
+    std::string_view tag() const override { return tag_; }
     std::span<const contract::Column> parameters() const override { return {}; }
     std::span<const contract::Column> columns() const override { return {}; }
 
     Result<ResultRowsPtr> run(ParameterValues /*values*/) override {
         const bool is_alone = session_.transaction() == contract::TransactionState::kNone;
-        DLOG_TRY(run_ddl(session_, {.tag = tag()},
+        DLOG_TRY(run_ddl(session_, {.tag = tag_},
                          [&](ddl::Database& database) { return create(database, is_alone); }));
         if (is_filled_ && !is_alone)
             notice(session_, ddl::quoted(name_) + " is filled after COMMIT");
@@ -266,7 +244,7 @@ class CreateStatement final : public contract::Statement {
         // As in PostgreSQL, no view remains if its query fails. If the drop fails too, the view
         // shows as broken.
         if (!filled)
-            (void)run_ddl(session_, {.tag = tag()}, [&](ddl::Database& database) -> ddl::Done {
+            (void)run_ddl(session_, {.tag = tag_}, [&](ddl::Database& database) -> ddl::Done {
                 DLOG_TRY_ASSIGN(const TopicPtr topic, database.find(name_));
                 return topic == nullptr ? ddl::Done() : ddl::drop_view(database, topic);
             });
@@ -274,27 +252,14 @@ class CreateStatement final : public contract::Statement {
     }
 
   private:
-    Result<live::Definition> read_definition(ddl::Database& database, SqlReader& reader,
-                                             bool is_changefeed) {
-        std::string target;
-        if (reader.take({"into"})) {
-            DLOG_TRY_ASSIGN(target, ddl::read_relation(reader));
-        }
-        if (!reader.take({"as"})) return ddl::syntax_error(reader);
-        std::string_view query = ddl::rest_of(reader);
+    Result<live::Definition> resolve_definition(ddl::Database& database, bool is_changefeed) {
         // The first refresh of a changefeed fixes its start, which must precede later changes.
-        is_filled_ = take_data_clause(query) && (!is_continuous_ || is_changefeed);
-        DLOG_TRY_ASSIGN(live::Definition definition, live::read_definition(query));
-        if (definition.target.empty()) definition.target = std::move(target);
+        is_filled_ = statement_.has_data && (!is_continuous_ || is_changefeed);
+        live::Definition definition = statement_.definition;
         if (!definition.target.empty()) {
             DLOG_TRY_ASSIGN(const TopicPtr known, database.find(definition.target));
             if (known != nullptr) definition.target = known->name;
         }
-        if (definition.target.empty() == is_continuous_)
-            return ddl::fail(sqlstate::kSyntaxError,
-                             is_continuous_ ? "a continuous query needs INTO and a topic"
-                                            : "a view cannot have INTO",
-                             "CREATE CONTINUOUS QUERY name INTO topic AS SELECT ...");
         if (is_changefeed) return definition;  // Its events follow the table's columns.
         const auto fix = is_continuous_ ? ddl::with_fixed_output : ddl::with_names_fixed;
         DLOG_TRY_ASSIGN(definition.query, fix(database, definition.query));
@@ -313,7 +278,7 @@ class CreateStatement final : public contract::Statement {
 
     /// Returns the view or query that the statement replaces, or null if the name is free.
     Result<TopicPtr> find_replaced(ddl::Database& database) const {
-        DLOG_TRY_ASSIGN(TopicPtr topic, replaces_ ? database.lock(name_) : TopicPtr());
+        DLOG_TRY_ASSIGN(TopicPtr topic, statement_.replaces ? database.lock(name_) : TopicPtr());
         if (topic == nullptr) {
             DLOG_TRY(ddl::check_free(database, name_));
         } else if (!topic->is_live() || topic->is_materialized() == is_continuous_) {
@@ -327,7 +292,7 @@ class CreateStatement final : public contract::Statement {
     LivePlan plan_of(LiveSession& session, live::Definition definition,
                      const TopicPtr& replaced) const {
         std::string state_table = state_table_for(definition, replaced);
-        const bool names_itself = ddl::mentions(definition.query, name_);
+        const bool names_itself = mentions(definition.query, name_);
         try {
             return plan_live(session, std::move(definition), std::move(state_table));
         } catch (const std::exception& thrown) {
@@ -339,21 +304,12 @@ class CreateStatement final : public contract::Statement {
 
     ddl::Done create(ddl::Database& database, bool is_alone) {
         is_filled_ = false;
-        SqlReader reader(text_);
-        const bool is_optional = reader.take({"if", "not", "exists"});
-        DLOG_TRY_ASSIGN(name_, ddl::read_relation(reader));
-        if (reader.peek().is_sign('('))
-            return ddl::reject("a materialized view cannot have a column list",
-                               "Name the columns in the query with AS.");
-        ddl::Settings settings;
-        if (reader.take({"with"})) {
-            DLOG_TRY_ASSIGN(settings, ddl::read_settings(database, reader));
-        }
-        if (is_optional && replaces_)
-            return ddl::fail(sqlstate::kSyntaxError, "OR REPLACE excludes IF NOT EXISTS");
+        name_ = statement_.name;
+        DLOG_TRY_ASSIGN(ddl::Settings settings,
+                        ddl::evaluate_settings(database, statement_.settings));
         const Result<TopicPtr> replaced = find_replaced(database);
         if (!replaced) {
-            if (!is_optional || replaced.error().sqlstate != sqlstate::kDuplicateTable)
+            if (!statement_.is_optional || replaced.error().sqlstate != sqlstate::kDuplicateTable)
                 return std::unexpected(replaced.error());
             database.notice(replaced.error().message + ", skipping");
             return {};
@@ -361,7 +317,7 @@ class CreateStatement final : public contract::Statement {
         has_replaced_ = *replaced != nullptr;
         if (has_replaced_) name_ = (*replaced)->name;
         DLOG_TRY_ASSIGN(live::Definition definition,
-                        read_definition(database, reader, settings.contains("envelope")));
+                        resolve_definition(database, settings.contains("envelope")));
         DLOG_TRY_ASSIGN(definition.options, live::take_options(settings, {.skips_errors = true}));
         if (definition.options.skips_snapshot && !(is_alone && is_filled_))
             return ddl::reject("a changefeed with snapshot = 'never' would miss its first changes",
@@ -442,9 +398,9 @@ class CreateStatement final : public contract::Statement {
     }
 
     DuckSession& session_;
-    const std::string text_;
-    const bool is_continuous_;
-    const bool replaces_;
+    const std::string tag_;
+    const parser::CreateLiveQuery statement_;
+    const bool is_continuous_ = statement_.is_continuous;
     // The name of the view or query, set by the last execution.
     std::string name_;
     bool has_replaced_ = false;
@@ -465,20 +421,14 @@ void replace_view_query(DuckSession& session, ddl::Database& database, const Top
                   schema::has_input(view->live.inputs, state_table) ? state_table : ""));
 }
 
-std::unique_ptr<contract::Statement> prepare_live_statement(DuckSession& session,
-                                                            const std::string& text) {
-    SqlReader reader(text);
-    const bool creates = reader.take({"create"});
-    if (!creates && !reader.take({"refresh"})) return nullptr;
-    const bool replaces = creates && reader.take({"or", "replace"});
-    const bool is_continuous = reader.take({"continuous", "query"});
-    if (!is_continuous && !reader.take({"materialized", "view"})) return nullptr;
-    session.expect_no_failure();
-    if (creates)
-        return std::make_unique<CreateStatement>(session, ddl::rest_of(reader), is_continuous,
-                                                 replaces);
-    return std::make_unique<RefreshStatement>(
-        session, reader, is_continuous ? "REFRESH CONTINUOUS QUERY" : "REFRESH MATERIALIZED VIEW");
+std::unique_ptr<contract::Statement> prepare_live_query(DuckSession& session, std::string tag,
+                                                        parser::CreateLiveQuery statement) {
+    return std::make_unique<CreateStatement>(session, std::move(tag), std::move(statement));
+}
+
+std::unique_ptr<contract::Statement> prepare_refresh(DuckSession& session, std::string tag,
+                                                     const parser::Refresh& refresh) {
+    return std::make_unique<RefreshStatement>(session, std::move(tag), refresh);
 }
 
 }  // namespace dlog::duck

@@ -11,14 +11,17 @@
 
 #include "contract/engine.h"
 #include "ddl/database.h"
+#include "statements/parser/commands.h"
 
 namespace dlog::duck {
 
 class DuckSession;
 
-/// Returns null for any other kind of statement. Throws on error.
-std::unique_ptr<contract::Statement> prepare_live_statement(DuckSession& session,
-                                                            const std::string& text);
+// `tag` is the command tag.
+std::unique_ptr<contract::Statement> prepare_live_query(DuckSession& session, std::string tag,
+                                                        parser::CreateLiveQuery statement);
+std::unique_ptr<contract::Statement> prepare_refresh(DuckSession& session, std::string tag,
+                                                     const parser::Refresh& refresh);
 
 /// Implements `ddl::Database::replace_view_query`. Throws.
 void replace_view_query(DuckSession& session, ddl::Database& database,

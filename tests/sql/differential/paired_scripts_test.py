@@ -51,6 +51,13 @@ def test_an_outer_join_on_a_key_is_no_nested_loop(topics, join, extra, outer):
     "UPDATE placed SET a = a % 2 WHERE a = = 1",
     "INSERT INTO placed VALUES (1),, (2)",
     "SELECT a FROM placed WHERE (a = 1",
+    'CREATE TABLE "é" (a int PRIMARY KEY 1)',
+    "ALTER TABLE public.placed RENAME a b",
+    "SELECT 1; DROP TABLE IF EXISTS placed placed",
+    "CREATE INDEX ON placed",
+    "CREATE SEQUENCE counted INCREMENT BY x",
+    "CREATE TYPE mood AS ENUM ('a' 1)",
+    "COMMENT ON TABLE placed IS 1",
 ])  # fmt: skip
 def test_a_syntax_error_has_its_position_in_the_text_of_the_client(postgres, topics, sql):
     def position(connection: psycopg.Connection) -> str:

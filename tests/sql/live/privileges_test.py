@@ -200,6 +200,14 @@ def test_only_its_owner_renames_a_materialized_view_and_its_state_stays_hidden(u
         ann.execute("DROP MATERIALIZED VIEW ann_rarer")
 
 
+def test_a_rename_does_not_rewrite_the_materialized_view_of_another_user(users):
+    with users.connect("root") as root, users.connect("ann") as ann:
+        ann.execute("CREATE TABLE ann_source (n INT PRIMARY KEY)")
+        root.execute("CREATE MATERIALIZED VIEW ann_watched AS SELECT n FROM ann_source")
+        assert error_of(ann, "ALTER TABLE ann_source RENAME TO ann_moved").startswith("2BP01")
+        root.execute("DROP TABLE ann_source CASCADE")
+
+
 def test_views_and_defaults_have_no_more_privileges_than_their_author(users):
     for name, setting in [("eve_peek", "view=FROM salaries"), ("eve_ids", "schema=n INT DEFAULT nextval('ids')")]:
         plant(lambda *words: dlog(users.node, *words, check=True).stdout, name, setting, author="eve")

@@ -35,6 +35,7 @@ def test_stored_views_are_made_replaced_and_dropped_as_in_postgresql(sql):
         "CREATE VIEW bad AS SELECT nope FROM base": "42703",
         "CREATE VIEW bad AS DELETE FROM base": "42601",
         "CREATE VIEW bad AS SELECT * FROM mine": "0A000",
+        "CREATE VIEW bad AS SELECT base.a FROM base, mine": "0A000",
         "CREATE VIEW bad AS SELECT a FROM": "42601",
         "DROP VIEW base": "42809",
         "DROP VIEW one": "2BP01",
@@ -44,6 +45,19 @@ def test_stored_views_are_made_replaced_and_dropped_as_in_postgresql(sql):
     assert error_of(sql, "CREATE OR REPLACE VIEW one AS SELECT c AS b FROM two")
     sql.execute("DROP TABLE base CASCADE")
     assert error_of(sql, "FROM two").startswith("42P01")
+
+
+@pytest.mark.parametrize("dependent", [
+    "CONTINUOUS QUERY {0}_reader INTO {0}_copy AS SELECT n FROM {0}",
+    f"MATERIALIZED VIEW {{0}}_reader AS SELECT sum(n) AS n FROM {{0}} {BY_MINUTE} EMIT FINAL",
+], ids=["continuous", "windowed"])  # fmt: skip
+def test_a_query_that_cannot_be_computed_again_blocks_renames(sql, dependent):
+    name = "pinned_" + dependent.split()[0].lower()
+    sql.execute(f"CREATE STREAM {name} (n INT, t TIMESTAMP)")
+    sql.execute("CREATE " + dependent.format(name))
+    for change in ["RENAME TO unpinned", "RENAME n TO m"]:
+        assert error_of(sql, f"ALTER TABLE {name} {change}").startswith("2BP01"), change
+    assert listed(sql, f"SELECT n FROM {name}") == []
 
 
 def test_a_stored_view_means_the_same_to_every_reader(sql):

@@ -13,6 +13,9 @@ namespace dlog::schema {
 /// The definition, in the format of `external_text`. A table's columns are in the setting `schema`.
 inline constexpr std::string_view kExternalSetting = "external.definition";
 
+/// The server of the foreign tables as which the catalog and `pg_dump` show external tables.
+inline constexpr std::string_view kExternalServer = "dlog_external";
+
 /// `s3://BUCKET/KEY`, `gs://BUCKET/KEY` or `az://CONTAINER/KEY`, each with optional `?PARAMETERS`,
 /// or `file:///KEY`. The key is never percent-decoded. It selects one of these:
 /// - If it is empty or ends with a slash, every data file beneath it. As in Hive and Spark, that

@@ -1,5 +1,6 @@
 #include "schema/foreign_sql.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -31,6 +32,20 @@ bool is_ambiguous(const SqlToken& token) {
 bool is_expanded(const SqlToken& token) {
     return token.is("pivot") || token.is("pivot_wider") || token.is("for") || token.is("cube") ||
            token.is("rollup") || token.is("sets");
+}
+
+/// After one of these keywords, a comma no longer separates tables.
+constexpr std::string_view kOtherClauses[] = {"select", "group", "order", "window", "values"};
+
+/// Returns the last part of the next name, or an empty string if a function or a subquery follows.
+std::string peek_relation(SqlLexer lexer) {
+    for (;;) {
+        const SqlToken name = lexer.next();
+        if (name.kind != SqlToken::Kind::kWord && name.kind != SqlToken::Kind::kName) return {};
+        const SqlToken next = lexer.next();
+        if (next.is_sign('(') || name.is("select")) return {};
+        if (!next.is_sign('.')) return name.value();
+    }
 }
 
 }  // namespace
@@ -119,6 +134,27 @@ bool is_plain_query(std::string_view sql) {
         previous = token;
     }
     return true;
+}
+
+std::vector<std::string> relations_in(std::string_view query) {
+    std::vector<std::string> names;
+    // One entry for each open parenthesis.
+    std::vector<bool> is_in_from = {false};
+    bool is_table_next = false;
+    SqlLexer lexer(query);
+    for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
+        if (token.is_sign('(')) is_in_from.push_back(is_table_next);
+        if (token.is_sign(')') && is_in_from.size() > 1) is_in_from.pop_back();
+        if (token.is("from")) is_in_from.back() = true;
+        if (std::ranges::any_of(kOtherClauses, [&](auto word) { return token.is(word); })) {
+            is_in_from.back() = false;
+        }
+        is_table_next = token.is("from") || token.is("join") ||
+                        (is_in_from.back() && (token.is_sign(',') || token.is_sign('(')));
+        if (is_table_next) names.push_back(peek_relation(lexer));
+    }
+    std::erase(names, "");
+    return names;
 }
 
 }  // namespace dlog::schema

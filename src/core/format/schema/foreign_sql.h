@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace dlog::schema {
 
@@ -20,5 +21,8 @@ namespace dlog::schema {
 [[nodiscard]] bool is_small_query(std::string_view sql);
 /// Returns true if the query is small and calls only functions that are cheap to constant-fold.
 [[nodiscard]] bool is_plain_query(std::string_view sql);
+
+/// Returns the names in the FROM clauses of a query. Some may be those of its own subqueries.
+[[nodiscard]] std::vector<std::string> relations_in(std::string_view query);
 
 }  // namespace dlog::schema

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/trim.h"
+#include "schema/foreign_sql.h"
 #include "schema/sql_parts.h"
 
 namespace dlog::schema {
@@ -40,6 +41,26 @@ std::string with_generation(std::string_view type, const Generation& generation)
 std::vector<Column> without_generated(std::vector<Column> columns) {
     std::erase_if(columns, std::mem_fn(&Column::is_generated));
     return columns;
+}
+
+std::string storable_expression(std::string_view sql) {
+    const std::string plain = self_contained(sql).value_or("");
+    // The setting's parser recognizes a string only after a space, a comma or a parenthesis.
+    std::string text;
+    const char* copied = plain.data();
+    for (SqlReader reader(plain); !reader.is_at_end(); reader.skip()) {
+        const std::string_view token = reader.peek().text;
+        text.append(copied, token.data());
+        if (token[0] == '\'' && !text.empty() &&
+            std::string_view("|=<>[+-*/~@?&").contains(text.back()))
+            text += ' ';
+        text += token;
+        copied = token.data() + token.size();
+    }
+    const std::vector<Column> kept = {
+        {.name = "a", .type = "INT", .generation = std::string(trim(text))},
+        {.name = "b", .type = "INT"}};
+    return parse_columns(columns_text(kept)) == kept ? kept[0].generation : "";
 }
 
 }  // namespace dlog::schema

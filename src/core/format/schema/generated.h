@@ -24,6 +24,10 @@ struct Generation {
 /// The inverse of `split_generation`.
 [[nodiscard]] std::string with_generation(std::string_view type, const Generation& generation);
 
+/// Returns the expression without comments, and spaced as the setting's parser needs it. Returns an
+/// empty string if the setting cannot hold it.
+[[nodiscard]] std::string storable_expression(std::string_view sql);
+
 /// Returns the columns that are read from records.
 [[nodiscard]] std::vector<Column> without_generated(std::vector<Column> columns);
 

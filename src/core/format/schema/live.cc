@@ -17,6 +17,11 @@ LiveQueryParts split_live_query(std::string_view text) {
     return {.options = *options, .query = {reader.peek().text.data(), text.data() + text.size()}};
 }
 
+std::string live_target_of(std::string_view text) {
+    SqlReader reader(split_live_query(text).query);
+    return reader.take({"into"}) ? take_relation(reader).value_or("") : "";
+}
+
 std::string inputs_text(const std::vector<LiveInput>& inputs) {
     return joined(inputs, ",", [](const LiveInput& input) {
         return input.view_hash.empty() ? input.topic : input.topic + ':' + input.view_hash;

@@ -55,6 +55,8 @@ struct LiveQueryParts {
 };
 /// Splits the value of `live.query` after its OPTIONS clause.
 [[nodiscard]] LiveQueryParts split_live_query(std::string_view text);
+/// Returns the topic that a continuous query appends to, or an empty string for any other query.
+[[nodiscard]] std::string live_target_of(std::string_view text);
 
 struct LiveInput {
     std::string topic;

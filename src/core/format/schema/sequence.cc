@@ -138,4 +138,28 @@ std::string sequence_text(const Sequence& sequence) {
            quoted_if_needed(sequence.owner_column);
 }
 
+std::optional<std::string> sequence_in(std::string_view default_value) {
+    SqlReader reader(default_value);
+    if (reader.take({"pg_catalog"})) reader.take_sign('.');
+    if (!reader.take({"nextval"}) || !reader.take_sign('(')) return std::nullopt;
+    const auto text = take_string(reader);
+    while (reader.take_sign(':') || reader.take({"regclass"}) || reader.take({"text"})) {
+    }
+    if (!text || !reader.take_sign(')') || !reader.is_at_end()) return std::nullopt;
+    SqlReader name(*text);
+    return take_relation(name);
+}
+
+std::vector<std::string> sequences_named_in(std::string_view sql) {
+    std::vector<std::string> names;
+    for (SqlReader reader(sql); !reader.is_at_end(); reader.skip()) {
+        SqlReader call = reader;
+        if (!call.take({"nextval"}) || !call.take_sign('(')) continue;
+        const std::string text = take_string(call).value_or("");
+        SqlReader argument(text);
+        if (auto name = take_relation(argument)) names.push_back(*std::move(name));
+    }
+    return names;
+}
+
 }  // namespace dlog::schema

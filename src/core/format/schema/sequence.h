@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/sql_reader.h"
 
@@ -57,5 +58,11 @@ struct SequenceOptions {
 
 [[nodiscard]] std::expected<Sequence, std::string> parse_sequence(std::string_view text);
 [[nodiscard]] std::string sequence_text(const Sequence& sequence);
+
+/// Returns `users_id_seq` for `nextval('public.users_id_seq'::regclass)`, or `nullopt` for other
+/// SQL.
+[[nodiscard]] std::optional<std::string> sequence_in(std::string_view default_value);
+/// Returns the names in all calls of `nextval` with a literal.
+[[nodiscard]] std::vector<std::string> sequences_named_in(std::string_view sql);
 
 }  // namespace dlog::schema

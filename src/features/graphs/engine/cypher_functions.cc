@@ -10,7 +10,6 @@
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 
 #include "base/sqlstate.h"
-#include "builtins/operator_syntax.h"
 #include "duck/errors.h"
 #include "duck/types/json_document.h"
 #include "duck/vectors.h"
@@ -25,6 +24,7 @@
 #include "graphs/engine/graph_elements.h"
 #include "graphs/engine/graph_tables.h"
 #include "graphs/engine/untyped_columns.h"
+#include "statements/parser/placeholders.h"
 
 namespace dlog::duck {
 namespace {
@@ -314,7 +314,7 @@ void add_cypher_table_function(duckdb::ClientContext& context) {
         function.bind_replace = replace_call;
         function.named_parameters["params"] = LogicalType::ANY;
         function.named_parameters["at"] = LogicalType::TIMESTAMP_TZ;
-        function.named_parameters[builtins::kDeclaredOption] = LogicalType::ANY;
+        function.named_parameters[parser::kDeclaredOption] = LogicalType::ANY;
         functions.AddFunction(function);
     }
     duckdb::CreateTableFunctionInfo info(std::move(functions));

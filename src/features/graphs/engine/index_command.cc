@@ -11,7 +11,7 @@
 namespace dlog::duck {
 namespace {
 
-/// Reads Cypher tokens, like `SqlReader` for SQL.
+/// Each `take` function consumes tokens only if they match.
 class CypherReader {
   public:
     explicit CypherReader(std::vector<cypher::Token> tokens) : tokens_(std::move(tokens)) {}

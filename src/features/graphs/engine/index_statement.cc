@@ -134,7 +134,7 @@ class IndexStatement : public contract::Statement {
 
     contract::Result<std::unique_ptr<contract::Rows>> run(
         std::span<const std::optional<std::string>> /*values*/) override {
-        DLOG_TRY(run_ddl(session_, {.tag = tag()},
+        DLOG_TRY(run_ddl(session_, {.tag = std::string(tag())},
                          [&](ddl::Database& database) { return run_command(database, command_); }));
         read_properties(session_, command_);
         return std::make_unique<NoRows>(0);

@@ -9,7 +9,6 @@
 
 #include "base/quotes.h"
 #include "base/sqlstate.h"
-#include "builtins/operator_syntax.h"
 #include "contract/cluster_time.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
@@ -20,6 +19,7 @@
 #include "session/conflict_retries.h"
 #include "session/session.h"
 #include "session/statement.h"
+#include "statements/parser/placeholders.h"
 #include "tables/catalog.h"
 #include "tables/plan_copies.h"
 
@@ -232,7 +232,7 @@ void add_sparql_function(duckdb::DatabaseInstance& database) {
     function.named_parameters["terms"] = LogicalType::BOOLEAN;
     function.named_parameters["default_graphs"] = LogicalType::LIST(LogicalType::VARCHAR);
     function.named_parameters["named_graphs"] = LogicalType::LIST(LogicalType::VARCHAR);
-    function.named_parameters[builtins::kDeclaredOption] = LogicalType::ANY;
+    function.named_parameters[parser::kDeclaredOption] = LogicalType::ANY;
     add_table_function(database, std::move(function));
 }
 

@@ -14,10 +14,10 @@
 
 #include "base/quotes.h"
 #include "base/sqlstate.h"
-#include "builtins/operator_syntax.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
 #include "duck/types/jsonb_type.h"
+#include "statements/parser/placeholders.h"
 
 namespace dlog::duck {
 namespace {
@@ -147,7 +147,7 @@ ExpressionTree ready_for_cast(ExpressionTree json, const duckdb::LogicalType& ty
 TableTree with_column_types(duckdb::ClientContext& context,
                             const duckdb::TableFunctionBindInput& input,
                             const std::vector<GraphColumn>& columns, TableTree rows) {
-    const auto declared = input.named_parameters.find(builtins::kDeclaredOption);
+    const auto declared = input.named_parameters.find(parser::kDeclaredOption);
     const duckdb::LogicalType* const types =
         declared == input.named_parameters.end() ? nullptr : &declared->second.type();
     if (types != nullptr && (types->id() != duckdb::LogicalTypeId::STRUCT ||

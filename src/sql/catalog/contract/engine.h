@@ -140,8 +140,6 @@ struct SavedValue {
 class Session {
   public:
     virtual ~Session() = default;
-    /// Splits a query string into statements.
-    [[nodiscard]] virtual Result<std::vector<std::string>> split(std::string_view text) = 0;
     [[nodiscard]] virtual Result<std::unique_ptr<Statement>> prepare(std::string_view text) = 0;
     [[nodiscard]] virtual TransactionState transaction() const = 0;
     /// Aborts the open transaction, if any, because of an error. It then accepts only ROLLBACK.

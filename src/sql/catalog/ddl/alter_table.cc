@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
@@ -17,7 +18,6 @@
 #include "ddl/tables.h"
 #include "ddl/user_types.h"
 #include "ddl/views.h"
-#include "schema/sql_parts.h"
 
 namespace dlog::ddl {
 
@@ -29,83 +29,65 @@ namespace {
 /// Executes the actions of one ALTER TABLE statement, saving the table after each.
 class Alteration {
   public:
-    Alteration(Database& database, SqlReader& reader, Table table)
-        : database_(database), reader_(reader), table_(std::move(table)) {}
+    Alteration(Database& database, Table table) : database_(database), table_(std::move(table)) {}
 
-    Done run() {
-        do {
-            DLOG_TRY(run_action());
+    Done run(std::span<const parser::Action> actions) {
+        for (const parser::Action& action : actions) {
+            // pg_dump writes ALTER TABLE for the owner of a materialized view too.
+            if (!std::holds_alternative<parser::SetOwner>(action)) {
+                DLOG_TRY(check_not_live(*table_.topic));
+                if (!std::holds_alternative<parser::Rename>(action))
+                    DLOG_TRY(check_not_external(*table_.topic, "alter"));
+            }
+            DLOG_TRY(std::visit([this](const auto& each) { return this->apply(each); }, action));
             DLOG_TRY(save_table(database_, table_));
-        } while (reader_.take_sign(','));
-        return expect_end(reader_);
+        }
+        return {};
     }
 
   private:
-    Done run_action() {
-        // pg_dump writes ALTER TABLE for the owner of a materialized view too.
-        if (reader_.take({"owner", "to"})) return change_owner();
-        DLOG_TRY(check_not_live(*table_.topic));
-        if (SqlReader ahead = reader_; !ahead.take({"rename", "to"}))
-            DLOG_TRY(check_not_external(*table_.topic, "alter"));
-        if (reader_.take({"add"})) return is_at_constraint(reader_) ? add_rule() : add_field();
-        if (reader_.take({"drop", "constraint"})) return drop_rule();
-        if (reader_.take({"drop"})) return drop_field();
-        if (reader_.take({"validate", "constraint"})) return validate_rule();
-        if (reader_.take({"rename"})) return rename();
-        if (reader_.take({"set", "with", "rowid"})) return add_row_ids(database_, table_);
-        if (SqlReader ahead = reader_; ahead.take({"set"}) && ahead.peek().is_sign('(')) {
-            reader_ = ahead;
-            DLOG_TRY_ASSIGN(Settings settings, read_settings(database_, reader_));
-            return change_settings(database_, table_, std::move(settings));
-        }
-        if (take_storage_action()) return {};
-        if (reader_.take({"alter"}) && !reader_.peek().is("constraint")) return alter_field();
-        if (reader_.peek().kind != SqlToken::Kind::kWord) return syntax_error(reader_);
-        return reject_action();
-    }
+    // ---- The table
 
-    /// Dumps have these actions. They tune PostgreSQL's storage and replication, and change no
-    /// result, so they are ignored.
-    bool take_storage_action() {
-        if (!reader_.take({"replica", "identity"}) && !reader_.take({"cluster", "on"}) &&
-            !reader_.take({"set", "without", "cluster"}) &&
-            !reader_.take({"set", "without", "oids"}) && !reader_.take({"set", "logged"}) &&
-            !reader_.take({"set", "unlogged"}))
-            return false;
-        (void)schema::take_until(reader_);
-        return true;
+    Done apply(const parser::Rename& rename) {
+        return rename_table(database_, table_, rename.name);
     }
+    Done apply(const parser::AddRowIds& /*action*/) { return add_row_ids(database_, table_); }
 
-    Failure reject_action() const {
-        return reject("unsupported ALTER TABLE action: " + upper_ascii(reader_.peek().value()),
-                      "It can add, drop, change and rename columns and constraints, rename the "
-                      "table, and SET (name = value) for the topic's settings.");
-    }
-
-    Done change_owner() {
-        DLOG_TRY(set_owner(database_, table_.topic, reader_));
+    Done apply(const parser::SetOwner& change) {
+        DLOG_TRY(set_owner(database_, table_.topic, change.owner));
         DLOG_TRY_ASSIGN(table_, read_table(database_, table_.name));
         return {};
     }
 
-    Result<contract::Field*> read_field() {
-        DLOG_TRY_ASSIGN(const std::string name, read_name(reader_));
-        return table_.field(name);
+    Done apply(const parser::SetSettings& change) {
+        DLOG_TRY_ASSIGN(Settings settings, evaluate_settings(database_, change.settings));
+        return change_settings(database_, table_, std::move(settings));
     }
 
-    Done add_field() {
-        reader_.take({"column"});
-        const bool is_optional = reader_.take({"if", "not", "exists"});
-        DLOG_TRY_ASSIGN(ColumnDefinition column, read_column(database_, reader_));
+    Done apply(const parser::Tune& tune) {
+        if (!tune.column.empty()) DLOG_TRY(table_.field(tune.column));
+        return {};
+    }
+
+    /// The grammar gives the remaining actions only to types and sequences.
+    Done apply(const auto& /*action*/) {
+        DLOG_ASSERT(false, table_.name);
+        return {};
+    }
+
+    // ---- Columns
+
+    Done apply(const parser::AddColumn& added) {
+        DLOG_TRY_ASSIGN(const ColumnDefinition column, resolve_column(database_, added.column));
         const std::string& name = column.field.name;
-        if (is_optional && table_.field(name)) {
+        if (added.is_optional && table_.field(name)) {
             database_.notice("column " + quoted(name) + " already exists, skipping");
             return {};
         }
         DLOG_TRY(add_column(database_, table_, column));
         const contract::Field field = table_.fields.back();
         if (field.is_generated()) DLOG_TRY(apply_generation(database_, table_, name));
-        std::vector<Constraint>& constraints = column.constraints;
+        std::vector<Constraint> constraints = added.column.constraints;
         sort_for_adding(constraints);
         if (!constraints.empty() && constraints[0].kind == ConstraintKind::kPrimaryKey) {
             DLOG_TRY(add_primary_key(database_, table_, std::move(constraints[0]), name));
@@ -126,12 +108,10 @@ class Alteration {
         return {};
     }
 
-    Done drop_field() {
-        reader_.take({"column"});
-        const bool is_optional = reader_.take({"if", "exists"});
-        const auto field = read_field();
-        const bool cascades = take_cascade(reader_);
-        if (!field && is_optional && field.error().sqlstate == sqlstate::kUndefinedColumn) {
+    Done apply(const parser::DropColumn& drop) {
+        const auto field = table_.field(drop.column);
+        const bool cascades = drop.cascades;
+        if (!field && drop.is_optional) {
             database_.notice(field.error().message + ", skipping");
             return {};
         }
@@ -187,69 +167,90 @@ class Alteration {
         return {};
     }
 
-    Done alter_field() {
-        reader_.take({"column"});
-        DLOG_TRY_ASSIGN(contract::Field* const field, read_field());
-        if (reader_.take({"set", "data", "type"}) || reader_.take({"type"})) {
-            const std::string name = field->name;
-            DLOG_TRY(retype(*field));
-            DLOG_TRY(save_table(database_, table_));
-            return record_columns_above(database_, table_.name, name);
-        }
-        if (reader_.take({"set", "statistics"}) || reader_.take({"set", "storage"}) ||
-            reader_.take({"set", "compression"}))  // See take_storage_action.
-            return schema::take_until(reader_).empty() ? syntax_error(reader_) : Done();
-        if (SqlReader ahead = reader_;
-            (ahead.take({"set"}) || ahead.take({"reset"})) && schema::take_bracketed(ahead)) {
-            reader_ = ahead;  // The only options of a column are estimates for the planner.
-            return {};
-        }
-        if (reader_.take({"set", "not", "null"})) {
-            field->is_required = !field->is_key;
-            return check_filled(database_, table_, field->name);
-        }
-        if (reader_.take({"drop", "not", "null"})) {
-            field->is_required = false;
-            if (!field->is_key) return {};
-            return fail(sqlstate::kInvalidTableDefinition,
-                        "column " + quoted(field->name) + " is in a primary key");
-        }
-        if (SqlReader ahead = reader_; field->is_generated() || ahead.take({"set", "expression"}) ||
-                                       ahead.take({"drop", "expression"}))
-            return alter_generation(database_, reader_, table_, field->name);
-        if (reader_.take({"add", "generated"})) {
-            DLOG_TRY_ASSIGN(const Identity identity, read_identity(reader_));
-            return add_identity(database_, table_, *field, identity);
-        }
-        Constraint* const identity = find_identity(table_, field->name);
-        if (identity != nullptr) return alter_identity(*field, *identity);
-        if (reader_.take({"drop", "identity", "if", "exists"})) return {};
-        if (reader_.take({"drop", "default"})) return set_default(database_, *field, {});
-        if (!reader_.take({"set", "default"})) return reject_action();
-        const std::string_view sql = schema::take_until(reader_);
-        return sql.empty() ? syntax_error(reader_) : set_default(database_, *field, sql);
+    Done apply(const parser::RenameColumn& rename) {
+        DLOG_TRY_ASSIGN(const contract::Field* const field, table_.field(rename.from));
+        if (table_.find_field(rename.to) != nullptr)
+            return fail(sqlstate::kDuplicateColumn, subject(rename.to) + " already exists");
+        return rename_column(database_, table_, std::string(field->name), rename.to);
     }
 
-    Done alter_identity(contract::Field& field, Constraint& identity) {
-        if (reader_.take({"drop", "identity"})) {
-            reader_.take({"if", "exists"});
-            std::erase(table_.constraints, Constraint(identity));
-            field.default_value.clear();
-            return drop_sequences_of(field.name);
+    Done apply(const parser::SetType& change) {
+        DLOG_TRY_ASSIGN(const contract::Field* const field, table_.field(change.column));
+        const std::string name = field->name;
+        DLOG_TRY(retype(*field, change));
+        DLOG_TRY(save_table(database_, table_));
+        return record_columns_above(database_, table_.name, name);
+    }
+
+    Done apply(const parser::SetNotNull& change) {
+        DLOG_TRY_ASSIGN(contract::Field* const field, table_.field(change.column));
+        field->is_required = change.is_required && !field->is_key;
+        if (change.is_required) return check_filled(database_, table_, field->name);
+        if (find_identity(table_, field->name) != nullptr)
+            return fail(sqlstate::kSyntaxError, subject(field->name) + " is an identity column");
+        if (!field->is_key) return {};
+        return fail(sqlstate::kInvalidTableDefinition,
+                    "column " + quoted(field->name) + " is in a primary key");
+    }
+
+    Done apply(const parser::SetExpression& change) {
+        DLOG_TRY_ASSIGN(const contract::Field* const field, table_.field(change.column));
+        return alter_generation(database_, table_, std::string(field->name), change);
+    }
+
+    std::string subject(const std::string& column) const {
+        return "column " + quoted(column) + " of relation " + quoted(table_.name);
+    }
+
+    /// Fails for a generated column, which can have neither a default nor an identity.
+    Result<contract::Field*> plain_field(const std::string& column) {
+        DLOG_TRY_ASSIGN(contract::Field* const field, table_.field(column));
+        if (!field->is_generated()) return field;
+        return fail(sqlstate::kSyntaxError, subject(field->name) + " is a generated column",
+                    "Use SET EXPRESSION AS (...) or DROP EXPRESSION.");
+    }
+
+    Done apply(const parser::SetDefault& change) {
+        DLOG_TRY_ASSIGN(contract::Field* const field, plain_field(change.column));
+        if (find_identity(table_, field->name) == nullptr)
+            return set_default(database_, *field, change.value);
+        return fail(sqlstate::kSyntaxError, subject(field->name) + " is an identity column",
+                    "Use ALTER COLUMN ... DROP IDENTITY first.");
+    }
+
+    Done apply(const parser::AddIdentity& added) {
+        DLOG_TRY_ASSIGN(contract::Field* const field, plain_field(added.column));
+        if (!field->is_required && !field->is_key)
+            return fail(
+                sqlstate::kObjectNotInPrerequisiteState,
+                subject(field->name) + " must be declared NOT NULL before identity can be added");
+        return add_identity(database_, table_, *field, added.identity);
+    }
+
+    Result<Constraint*> identity_of(const contract::Field& field) {
+        if (Constraint* const identity = find_identity(table_, field.name)) return identity;
+        return fail(sqlstate::kObjectNotInPrerequisiteState,
+                    subject(field.name) + " is not an identity column");
+    }
+
+    Done apply(const parser::DropIdentity& drop) {
+        DLOG_TRY_ASSIGN(contract::Field* const field, table_.field(drop.column));
+        const auto identity = identity_of(*field);
+        if (!identity) {
+            if (!drop.is_optional) return Failure(identity.error());
+            database_.notice(identity.error().message + ", skipping");
+            return {};
         }
-        schema::SequenceOptions options;
-        while (reader_.peek().kind == SqlToken::Kind::kWord) {
-            const char* const place = reader_.peek().text.data();
-            if (reader_.take({"set", "generated", "always"})) identity.is_always = true;
-            if (reader_.take({"set", "generated", "by", "default"})) identity.is_always = false;
-            reader_.take({"set"});
-            if (!schema::read_sequence_options(reader_, options)) return syntax_error(reader_);
-            if (reader_.peek().text.data() == place || reader_.peek().is("default"))
-                return fail(sqlstate::kSyntaxError,
-                            "column " + quoted(field.name) + " is an identity column",
-                            "Use ALTER COLUMN ... DROP IDENTITY first.");
-        }
-        return change_identity_sequence(identity, options);
+        std::erase(table_.constraints, Constraint(**identity));
+        field->default_value.clear();
+        return drop_sequences_of(field->name);
+    }
+
+    Done apply(const parser::AlterIdentity& change) {
+        DLOG_TRY_ASSIGN(const contract::Field* const field, table_.field(change.column));
+        DLOG_TRY_ASSIGN(Constraint* const identity, identity_of(*field));
+        identity->is_always = change.is_always.value_or(identity->is_always);
+        return change_identity_sequence(*identity, change.options);
     }
 
     /// Alters an identity column's sequence. A table's settings can name any sequence, so this
@@ -266,13 +267,11 @@ class Alteration {
         return change_sequence(database_, sequence.topic, options);
     }
 
-    Done retype(const contract::Field& field) {
+    Done retype(const contract::Field& field, const parser::SetType& change) {
         const std::string name = field.name;
         std::string domain;
-        DLOG_TRY_ASSIGN(const std::string type, read_type(database_, reader_, &domain));
-        const std::string value =
-            reader_.take({"using"}) ? std::string(schema::take_until(reader_)) : quoted(name);
-        if (value.empty()) return syntax_error(reader_);
+        DLOG_TRY_ASSIGN(const std::string type, declared_type(database_, change.type, &domain));
+        const std::string value = change.value.empty() ? quoted(name) : change.value;
         DLOG_TRY(check_no_materialized_view(database_, table_.name, name));
         DLOG_TRY_ASSIGN(const auto users, generated_from(database_, table_, name));
         if (!users.empty())
@@ -300,12 +299,12 @@ class Alteration {
         return change_identity_sequence(*identity, {.type = std::string(sequence_type(type))});
     }
 
-    Done add_rule() {
-        DLOG_TRY_ASSIGN(Constraint constraint, read_named_constraint(reader_));
-        if (constraint.kind == ConstraintKind::kPrimaryKey)
-            return add_primary_key(database_, table_, std::move(constraint));
-        const bool checks_rows = constraint.is_unique || !reader_.take({"not", "valid"});
-        return add_constraint(database_, table_, std::move(constraint), checks_rows);
+    // ---- Constraints
+
+    Done apply(const parser::AddConstraint& added) {
+        if (added.constraint.kind == ConstraintKind::kPrimaryKey)
+            return add_primary_key(database_, table_, added.constraint);
+        return add_constraint(database_, table_, added.constraint, added.is_valid);
     }
 
     bool is_key(const std::string& name) const {
@@ -313,88 +312,42 @@ class Alteration {
     }
 
     /// Fails with 42704 if the table has no constraint of this name.
-    Result<std::string> read_rule() {
-        DLOG_TRY_ASSIGN(std::string name, read_name(reader_));
+    Done check_exists(const std::string& name) {
         const Constraint* const found = table_.find_constraint(name);
-        if (is_key(name) || (found != nullptr && found->kind != ConstraintKind::kIndex))
-            return name;
+        if (is_key(name) || (found != nullptr && found->kind != ConstraintKind::kIndex)) return {};
         return fail(sqlstate::kUndefinedObject, "constraint " + quoted(name) + " of relation " +
                                                     quoted(table_.name) + " does not exist");
     }
 
-    Done drop_rule() {
-        const bool is_optional = reader_.take({"if", "exists"});
-        const auto name = read_rule();
-        const bool cascades = take_cascade(reader_);
-        if (!name && is_optional && name.error().sqlstate == sqlstate::kUndefinedObject) {
-            database_.notice(name.error().message + ", skipping");
+    Done apply(const parser::DropConstraint& drop) {
+        if (Done exists = check_exists(drop.name); !exists) {
+            if (!drop.is_optional) return exists;
+            database_.notice(exists.error().message + ", skipping");
             return {};
         }
-        if (!name) return Failure(name.error());
-        if (is_key(*name)) return drop_primary_key(database_, table_, cascades);
-        return drop_constraint(database_, table_, *name, cascades);
+        if (is_key(drop.name)) return drop_primary_key(database_, table_, drop.cascades);
+        return drop_constraint(database_, table_, drop.name, drop.cascades);
     }
 
-    Done validate_rule() {
-        DLOG_TRY_ASSIGN(const std::string name, read_rule());
+    Done apply(const parser::ValidateConstraint& validation) {
+        const std::string& name = validation.name;
+        DLOG_TRY(check_exists(name));
         return is_key(name) ? Done() : check_rows(database_, table_, *table_.find_constraint(name));
     }
 
-    Result<std::string> read_new_name() {
-        if (!reader_.take({"to"})) return syntax_error(reader_);
-        return read_name(reader_);
-    }
-
-    Done rename() {
-        if (reader_.peek().is("to")) {
-            DLOG_TRY_ASSIGN(const std::string name, read_new_name());
-            return rename_table(database_, table_, name);
-        }
-        if (reader_.take({"constraint"})) {
-            DLOG_TRY_ASSIGN(const std::string from, read_rule());
-            DLOG_TRY_ASSIGN(const std::string to, read_new_name());
-            DLOG_TRY(database_.check_deferred());
-            return rename_constraint(database_, table_, from, to);
-        }
-        reader_.take({"column"});
-        DLOG_TRY_ASSIGN(const contract::Field* const field, read_field());
-        DLOG_TRY_ASSIGN(const std::string to, read_new_name());
-        if (table_.find_field(to) != nullptr)
-            return fail(sqlstate::kDuplicateColumn, "column " + quoted(to) + " of relation " +
-                                                        quoted(table_.name) + " already exists");
-        return rename_column(database_, table_, std::string(field->name), to);
+    Done apply(const parser::RenameConstraint& rename) {
+        DLOG_TRY(check_exists(rename.from));
+        DLOG_TRY(database_.check_deferred());
+        return rename_constraint(database_, table_, rename.from, rename.to);
     }
 
     Database& database_;
-    SqlReader& reader_;
     Table table_;
 };
 
-/// DuckDB runs the statement but ignores type lengths and precisions, so they are tracked here.
-Done alter_temporary_table(Database& database, SqlReader& reader, const std::string& table,
-                           const std::string& text) {
-    DLOG_TRY(database.ask(text));
-    const bool is_added = reader.take({"add"});
-    const bool is_renamed = reader.take({"rename"});
-    const bool is_dropped = reader.take({"drop"});
-    if (!is_added && !is_renamed && !is_dropped && !reader.take({"alter"})) return {};
-    for (const char* const word : {"to", "constraint", "primary", "unique", "check", "foreign"})
-        if (reader.peek().is(word)) return {};
-    reader.take({"column"});
-    reader.take({"if", "exists"});
-    const bool is_optional = reader.take({"if", "not", "exists"});
-    DLOG_TRY_ASSIGN(const std::string column, read_name(reader));
-    const std::string before = database.temporary_type(table, column);
-    if (is_renamed || is_dropped) {
-        DLOG_TRY(database.set_temporary_type(table, column, ""));
-        if (!reader.take({"to"})) return {};
-        DLOG_TRY_ASSIGN(const std::string name, read_name(reader));
-        return database.set_temporary_type(table, name, before);
-    }
-    if (is_optional && !before.empty()) return {};
-    reader.take({"set", "data"});
-    if (!is_added && !reader.take({"type"})) return {};
-    DLOG_TRY_ASSIGN(const std::string type, read_type(database, reader));
+Done retype_temporary(Database& database, const std::string& table, const std::string& column,
+                      const std::string& written) {
+    DLOG_TRY_ASSIGN(const std::string type, declared_type(database, written));
     DLOG_TRY(database.set_temporary_type(table, column, type));
     if (has_modifier(type))
         DLOG_TRY(database.ask("UPDATE temp." + quoted(table) + " SET " + quoted(column) + " = " +
@@ -402,27 +355,48 @@ Done alter_temporary_table(Database& database, SqlReader& reader, const std::str
     return {};
 }
 
+/// DuckDB runs the statement, which can have only one action. It ignores type lengths and
+/// precisions, so they are tracked here.
+Done alter_temporary_table(Database& database, const parser::Alter& alter,
+                           const std::string& text) {
+    DLOG_TRY(database.ask(text));
+    const std::string& table = alter.name;
+    if (const auto* const drop = alter.first<parser::DropColumn>())
+        return database.set_temporary_type(table, drop->column, "");
+    if (const auto* const rename = alter.first<parser::RenameColumn>()) {
+        const std::string type = database.temporary_type(table, rename->from);
+        DLOG_TRY(database.set_temporary_type(table, rename->from, ""));
+        return database.set_temporary_type(table, rename->to, type);
+    }
+    if (const auto* const change = alter.first<parser::SetType>())
+        return retype_temporary(database, table, change->column, change->type);
+    const auto* const added = alter.first<parser::AddColumn>();
+    if (added == nullptr ||
+        (added->is_optional && !database.temporary_type(table, added->column.name).empty()))
+        return {};
+    return retype_temporary(database, table, added->column.name, added->column.type);
+}
+
 }  // namespace
 
-Done alter_table(Database& database, SqlReader& reader, const std::string& text) {
-    SqlReader sequence = reader;
-    const bool is_optional = reader.take({"if", "exists"});
-    reader.take({"only"});
-    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
-    if (database.is_temporary(name)) return alter_temporary_table(database, reader, name, text);
+Done alter_table(Database& database, const parser::Alter& alter, const std::string& text) {
+    const std::string& name = alter.name;
+    if (!text.empty() && database.is_temporary(name))
+        return alter_temporary_table(database, alter, text);
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.lock(name));
-    if (topic == nullptr && !is_optional) return Failure(database.missing(name));
+    if (topic == nullptr && !alter.is_optional) return Failure(database.missing(name));
     if (topic == nullptr) {
         database.notice("relation " + quoted(name) + " does not exist, skipping");
         return {};
     }
     if (!topic->object.empty()) return check_is_table(*topic);
     // pg_dump and Rails write ALTER TABLE for sequences too.
-    if (topic->sequence) return alter_sequence(database, sequence);
+    if (topic->sequence) return alter_sequence(database, alter);
     const bool is_view =
         topic->is_materialized() || (!topic->view.empty() && topic->fields.empty());
-    if (is_view && reader.peek().is("rename")) return alter_view(database, sequence, text);
-    return Alteration(database, reader, table_of(topic)).run();
+    const bool renames = alter.first<parser::Rename>() || alter.first<parser::RenameColumn>();
+    if (is_view && renames && alter.actions.size() == 1) return alter_view(database, alter, text);
+    return Alteration(database, table_of(topic)).run(alter.actions);
 }
 
 }  // namespace dlog::ddl

@@ -10,8 +10,8 @@
 #include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "ddl/user_types.h"
-#include "schema/sql_parts.h"
 #include "schema/user_types.h"
+#include "statements/parser/fragments.h"
 
 namespace dlog::ddl {
 
@@ -73,31 +73,15 @@ struct Parts {
     std::string brackets = {};
 };
 
-Parts parts_of(std::string_view type) {
-    SqlReader reader(type);
-    if (reader.take({"pg_catalog"}) && !reader.take_sign('.')) return {};
-    Parts parts;
-    std::string words;
-    while (!reader.is_at_end()) {
-        const bool is_array = reader.take({"array"});
-        if (reader.take_sign('[')) {
-            (void)schema::take_integer(reader);
-            if (!reader.take_sign(']')) return {};
-            parts.brackets += "[]";
-        } else if (is_array) {
-            parts.brackets += "[]";
-        } else if (!parts.number && reader.take_sign('(')) {
-            parts.number = schema::take_integer(reader);
-            if (!parts.number || !reader.take_sign(')')) return {};
-        } else if (const auto word = schema::take_identifier(reader)) {
-            words += (words.empty() ? "" : " ") + *word;
-        } else {
-            return {};
-        }
-    }
-    const auto* const found = std::ranges::find(kKept, words, &KeptType::written);
-    if (found != kKept.end()) parts.kept = found;
-    return parts;
+Parts parts_of(std::string_view text) {
+    const auto type = parser::parse_type_name(text);
+    if (!type || type->modifiers.size() > 1 ||
+        (!type->schema.empty() && type->schema != "pg_catalog"))
+        return {};
+    const auto* const found = std::ranges::find(kKept, type->name, &KeptType::written);
+    return {.kept = found == kKept.end() ? nullptr : found,
+            .number = type->modifiers.empty() ? std::nullopt : std::optional(type->modifiers[0]),
+            .brackets = type->brackets()};
 }
 
 }  // namespace

@@ -1,14 +1,13 @@
 #include "ddl/columns.h"
 
 #include <algorithm>
-#include <array>
-#include <set>
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/joined.h"
 #include "base/result.h"
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
 #include "ddl/constraints.h"
@@ -18,71 +17,15 @@
 #include "ddl/syntax.h"
 #include "ddl/user_types.h"
 #include "ddl/views.h"
-#include "ddl/violations.h"
 #include "schema/columns.h"
-#include "schema/generated.h"
 #include "schema/names.h"
-#include "schema/sql_parts.h"
+#include "statements/parser/fragments.h"
 
 namespace dlog::ddl {
 
 using schema::Constraint;
 
 namespace {
-
-bool ends_type(const SqlReader& reader) {
-    const SqlToken& token = reader.peek();
-    return token.is("default") || token.is("using") || token.is("as") || ends_default(reader);
-}
-
-Done read_collation(SqlReader& reader) {
-    if (!reader.take({"collate"})) return {};
-    if (reader.take({"pg_catalog"})) reader.take_sign('.');
-    DLOG_TRY_ASSIGN(const std::string name, read_name(reader));
-    if (name == "default" || name == "C" || name == "POSIX") return {};
-    return reject("column collations are not supported: text is sorted in byte order",
-                  "Omit COLLATE here, and specify it in ORDER BY.");
-}
-
-Failure reject_computed(const std::string& column) {
-    return fail(sqlstate::kSyntaxError, "syntax error in generated column " + quoted(column),
-                "Write NAME TYPE GENERATED ALWAYS AS (expression) STORED, or VIRTUAL.");
-}
-
-/// Parses one column attribute or constraint after the column's type.
-Done read_attribute(SqlReader& reader, ColumnDefinition& column) {
-    contract::Field& field = column.field;
-    // Look past `CONSTRAINT name`, because attributes such as NOT NULL do not keep a name.
-    SqlReader ahead = reader;
-    if (ahead.take({"constraint"})) ahead.skip();
-    if (ahead.take({"not", "null"})) {
-        field.is_required = true;
-    } else if (ahead.take({"default"})) {
-        field.default_value = schema::take_until(ahead, ends_default);
-        if (field.default_value.empty()) return syntax_error(ahead);
-    } else if (ahead.take({"member"})) {
-        column.member = schema::take_string(ahead).value_or("");
-        if (column.member.empty()) return syntax_error(ahead);
-    } else if (ahead.peek().is("collate")) {
-        DLOG_TRY(read_collation(ahead));
-    } else if (const auto generation = schema::take_generation(ahead)) {
-        if (field.is_generated())
-            return fail(sqlstate::kSyntaxError,
-                        "multiple generation clauses specified for column " + quoted(field.name));
-        DLOG_TRY(set_generation(field, generation->expression));
-        field.is_stored = generation->is_stored;
-    } else if (ahead.take({"generated"})) {
-        DLOG_TRY_ASSIGN(column.identity, read_identity(ahead));
-    } else if (ahead.peek().is("as")) {
-        return reject_computed(field.name);
-    } else if (!ahead.take({"null"})) {
-        DLOG_TRY_ASSIGN(column.constraints.emplace_back(),
-                        read_named_constraint(reader, field.name));
-        return {};
-    }
-    reader = ahead;
-    return {};
-}
 
 const contract::Field* field_in_member(const Table& table, std::string_view member) {
     const auto found = std::ranges::find_if(table.fields, [&](const contract::Field& field) {
@@ -121,25 +64,11 @@ void rename_in(std::vector<std::string>& columns, const std::string& from, const
     std::ranges::replace(columns, from, to);
 }
 
-std::string with_tokens_replaced(std::string_view sql, const std::set<std::size_t>& tokens,
-                                 const std::string& name) {
-    std::string replaced;
-    const char* copied = sql.data();
-    SqlReader reader(sql);
-    for (std::size_t number = 0; !reader.is_at_end(); reader.skip(), ++number) {
-        if (!tokens.contains(number)) continue;
-        const std::string_view token = reader.peek().text;
-        replaced.append(copied, token.data()).append(schema::quoted_name(name));
-        copied = token.data() + token.size();
-    }
-    return replaced.append(copied, sql.data() + sql.size());
-}
-
 /// Renames a column in the table's expressions, constraints, indexes and comments.
 Done rename_in(Database& database, Table& table, const std::string& from, const std::string& to) {
     const auto rename = [&](std::string& sql, std::string_view expression) -> Done {
         DLOG_TRY_ASSIGN(const auto tokens, database.column_tokens(expression, table.name, from));
-        sql = with_tokens_replaced(sql, tokens, to);
+        sql = parser::with_tokens_replaced(sql, tokens, schema::quoted_name(to));
         return {};
     };
     for (contract::Field& field : table.fields)
@@ -147,7 +76,8 @@ Done rename_in(Database& database, Table& table, const std::string& from, const 
     for (Constraint& constraint : table.constraints) {
         rename_in(constraint.columns, from, to);
         DLOG_TRY(rename(constraint.condition, constraint.condition));
-        for (std::string& key : constraint.keys) DLOG_TRY(rename(key, key_expression(key)));
+        for (std::string& key : constraint.keys)
+            DLOG_TRY(rename(key, parser::parse_index_key(key).expression));
     }
     for (schema::Index& index : table.indexes)
         for (schema::IndexColumn& column : index.columns)
@@ -183,52 +113,28 @@ Done check_column_count(std::size_t count) {
                 "tables can have at most " + std::to_string(kColumnsMax) + " columns");
 }
 
-bool ends_default(const SqlReader& reader) {
-    constexpr std::array kWords = {"primary",    "unique",    "check",  "references",
-                                   "constraint", "generated", "collate"};
-    if (std::ranges::any_of(kWords, [&](const char* word) { return reader.peek().is(word); }))
-        return true;
-    if (SqlReader clause = reader; clause.take({"member"}) && schema::take_string(clause))
-        return true;
-    SqlReader ahead = reader;
-    if (ahead.take({"not", "null"})) return true;
-    // A NULL followed by one of these keywords is part of a CASE expression.
-    return ahead.take({"null"}) && !ahead.take({"end"}) && !ahead.take({"else"}) &&
-           !ahead.take({"when"});
-}
-
-Result<std::string> read_type(Database& database, SqlReader& reader, std::string* domain) {
-    const std::string_view written = schema::take_until(reader, ends_type);
-    if (written.empty()) return syntax_error(reader);
-    DLOG_TRY(read_collation(reader));
-    return declared_type(database, written, domain);
-}
-
-Result<Identity> read_identity(SqlReader& reader) {
-    Identity identity{.is_always = reader.take({"always"})};
-    if (!identity.is_always && !reader.take({"by", "default"})) return syntax_error(reader);
-    if (!reader.take({"as"})) return syntax_error(reader);
-    if (!reader.take({"identity"})) return syntax_error(reader);
-    if (!reader.take_sign('(')) return identity;
-    if (!schema::read_sequence_options(reader, identity.options) || !reader.take_sign(')'))
-        return syntax_error(reader);
-    return identity;
-}
-
-Result<ColumnDefinition> read_column(Database& database, SqlReader& reader) {
-    ColumnDefinition column;
+Result<ColumnDefinition> resolve_column(Database& database, const parser::Column& written) {
+    ColumnDefinition column{.field = {.name = written.name, .type = {}},
+                            .identity = written.identity,
+                            .member = written.member};
     contract::Field& field = column.field;
-    DLOG_TRY_ASSIGN(field.name, read_name(reader));
-    if (reader.peek().is("as")) return reject_computed(field.name);
-    const std::string word = reader.peek().value();
-    column.is_serial = word.contains("serial") && !sequence_type(word).empty();
-    if (column.is_serial) {
-        field.type = upper_ascii(sequence_type(word));
-        reader.skip();
+    field.is_required = written.is_required;
+    field.default_value = written.default_value;
+    const auto type = parser::parse_type_name(written.type);
+    column.is_serial = type && type->name.contains("serial") && !sequence_type(type->name).empty();
+    if (type && column.is_serial) {
+        if (type->dimensions > 0) return reject("array of serial is not implemented");
+        if (!type->modifiers.empty())
+            return fail(sqlstate::kSyntaxError,
+                        "type modifier is not allowed for type " + type->name);
+        field.type = upper_ascii(sequence_type(type->name));
     } else {
-        DLOG_TRY_ASSIGN(field.type, read_type(database, reader, &field.domain));
+        DLOG_TRY_ASSIGN(field.type, declared_type(database, written.type, &field.domain));
     }
-    while (reader.peek().kind == SqlToken::Kind::kWord) DLOG_TRY(read_attribute(reader, column));
+    if (written.generation) {
+        DLOG_TRY(set_generation(field, written.generation->expression));
+        field.is_stored = written.generation->is_stored;
+    }
     const bool has_sequence = column.is_serial || column.identity;
     if (has_sequence && (!field.default_value.empty() || (column.is_serial && column.identity)))
         return fail(sqlstate::kSyntaxError,
@@ -289,7 +195,7 @@ Done set_default(Database& database, contract::Field& field, std::string_view wr
     const std::string sql = effective_default(field, written);
     field.default_value.clear();
     if (sql.empty() || equal_ignoring_case(sql, "null")) return {};
-    if (const auto sequence = sequence_in(sql)) {
+    if (const auto sequence = schema::sequence_in(sql)) {
         DLOG_TRY_ASSIGN(const Table found, read_table(database, *sequence));
         field.default_value = next_value_of(found.name);
         return {};
@@ -309,7 +215,7 @@ Done set_default(Database& database, contract::Field& field, std::string_view wr
 }
 
 Done add_identity(Database& database, Table& table, contract::Field& field,
-                  const Identity& identity) {
+                  const parser::Identity& identity) {
     if (!field.default_value.empty())
         return fail(sqlstate::kObjectNotInPrerequisiteState,
                     "column " + quoted(field.name) + " of relation " + quoted(table.name) +

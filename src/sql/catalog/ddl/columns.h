@@ -4,46 +4,35 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "ddl/table.h"
+#include "statements/parser/definitions.h"
 
 namespace dlog::ddl {
-
-struct Identity {
-    bool is_always = false;
-    schema::SequenceOptions options = {};
-};
 
 struct ColumnDefinition {
     /// The default expression is as written in the statement.
     contract::Field field;
     bool is_serial = false;
-    std::optional<Identity> identity = {};
-    std::vector<schema::Constraint> constraints = {};
+    std::optional<parser::Identity> identity = {};
     /// The MEMBER clause, or empty.
     std::string member = {};
 };
 
-[[nodiscard]] Result<ColumnDefinition> read_column(Database& database, SqlReader& reader);
-/// Reads a type and its COLLATE, and returns it as `declared_type` does.
-[[nodiscard]] Result<std::string> read_type(Database& database, SqlReader& reader,
-                                            std::string* domain = nullptr);
+/// Resolves the column's type. It leaves out the constraints.
+[[nodiscard]] Result<ColumnDefinition> resolve_column(Database& database,
+                                                      const parser::Column& written);
 /// The dropped columns keep their ids, and the others have the remaining ones in order.
 [[nodiscard]] std::int32_t id_at(const Table& table, std::size_t index);
 /// Fails with 54011 above PostgreSQL's limit, which also counts dropped columns.
 [[nodiscard]] Done check_column_count(std::size_t count);
-/// Whether the next token follows the expression of a DEFAULT.
-[[nodiscard]] bool ends_default(const SqlReader& reader);
-/// Parses the clause after GENERATED.
-[[nodiscard]] Result<Identity> read_identity(SqlReader& reader);
 
 /// Adds the column with its default and its sequence, but without its constraints.
 [[nodiscard]] Done add_column(Database& database, Table& table, const ColumnDefinition& column);
 /// Fails unless the default can be stored in the schema and cast to the column's type.
 [[nodiscard]] Done set_default(Database& database, contract::Field& field, std::string_view sql);
 [[nodiscard]] Done add_identity(Database& database, Table& table, contract::Field& field,
-                                const Identity& identity);
+                                const parser::Identity& identity);
 /// Null if the column is no identity column.
 [[nodiscard]] schema::Constraint* find_identity(Table& table, const std::string& column);
 

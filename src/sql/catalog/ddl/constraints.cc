@@ -13,7 +13,7 @@
 #include "ddl/schemas.h"
 #include "ddl/syntax.h"
 #include "ddl/violations.h"
-#include "schema/sql_parts.h"
+#include "statements/parser/fragments.h"
 
 namespace dlog::ddl {
 
@@ -68,13 +68,8 @@ Done name_constraint(Database& database, Table& table, Constraint& constraint) {
     }
     std::vector<std::string> columns = constraint.columns;
     // As in PostgreSQL, an index key that is a call has the name of its function.
-    for (std::size_t i = 0; i < std::min(columns.size(), constraint.keys.size()); ++i) {
-        if (!columns[i].empty()) continue;
-        SqlReader key(constraint.keys[i]);
-        do {
-            columns[i] = schema::take_identifier(key).value_or("");
-        } while (key.take_sign('.'));
-    }
+    for (std::size_t i = 0; i < std::min(columns.size(), constraint.keys.size()); ++i)
+        if (columns[i].empty()) columns[i] = parser::parse_index_key(constraint.keys[i]).function;
     std::string_view ending = constraint.kind == ConstraintKind::kUnique ? "key" : "idx";
     if (constraint.kind == ConstraintKind::kForeignKey) ending = "fkey";
     if (constraint.kind == ConstraintKind::kPrimaryKey) ending = "pkey";
@@ -209,25 +204,6 @@ Done check_key_rows(Database& database, const Table& table, const Constraint& ke
 }
 
 }  // namespace
-
-bool is_at_constraint(const SqlReader& reader) {
-    SqlReader ahead = reader;
-    return ahead.take({"constraint"}) || ahead.take({"primary", "key"}) || ahead.take({"unique"}) ||
-           ahead.take({"check"}) || ahead.take({"foreign", "key"});
-}
-
-Result<Constraint> read_named_constraint(SqlReader& reader, std::string_view column) {
-    std::string name;
-    if (reader.take({"constraint"})) {
-        DLOG_TRY_ASSIGN(name, read_name(reader));
-    }
-    if (reader.peek().is("exclude"))
-        return reject("EXCLUDE constraints are not supported", "Use UNIQUE or CHECK.");
-    auto constraint = schema::read_constraint(reader, column);
-    if (!constraint) return syntax_error(reader);
-    constraint->name = std::move(name);
-    return *std::move(constraint);
-}
 
 void sort_for_adding(std::vector<Constraint>& constraints) {
     std::multimap<ConstraintKind, Constraint> by_kind;
@@ -378,7 +354,8 @@ Result<bool> uses_column(Database& database, const Table& table, const Constrain
                          const std::string& column) {
     if (std::ranges::count(constraint.columns, column) > 0) return true;
     std::vector<std::string_view> expressions = {constraint.condition};
-    for (const std::string& key : constraint.keys) expressions.push_back(key_expression(key));
+    for (const std::string& key : constraint.keys)
+        expressions.push_back(parser::parse_index_key(key).expression);
     for (const std::string_view sql : expressions) {
         DLOG_TRY_ASSIGN(const auto tokens, database.column_tokens(sql, table.name, column));
         if (!tokens.empty()) return true;

@@ -11,12 +11,6 @@
 
 namespace dlog::ddl {
 
-/// Whether a table constraint, rather than a column definition, starts here.
-[[nodiscard]] bool is_at_constraint(const SqlReader& reader);
-/// Reads `[CONSTRAINT name] UNIQUE (a)` and the like. `column` is as for `schema::read_constraint`.
-[[nodiscard]] Result<schema::Constraint> read_named_constraint(SqlReader& reader,
-                                                               std::string_view column = {});
-
 /// Sorts the PRIMARY KEY first and foreign keys last, since later constraints depend on earlier
 /// ones.
 void sort_for_adding(std::vector<schema::Constraint>& constraints);

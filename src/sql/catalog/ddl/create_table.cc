@@ -13,9 +13,7 @@
 #include "ddl/settings.h"
 #include "ddl/syntax.h"
 #include "ddl/tables.h"
-#include "schema/authors.h"
 #include "schema/kind.h"
-#include "schema/sql_parts.h"
 
 namespace dlog::ddl {
 
@@ -24,45 +22,23 @@ using schema::ConstraintKind;
 
 namespace {
 
-Done read_element(Database& database, SqlReader& reader, Definition& definition) {
-    if (reader.take({"like"})) return read_like_clause(database, reader, definition);
-    SqlReader ahead = reader;
-    const bool is_exclusion =
-        ahead.take({"exclude"}) && (ahead.take({"using"}) || ahead.take_sign('('));
-    if (is_at_constraint(reader) || is_exclusion) {
-        DLOG_TRY_ASSIGN(definition.constraints.emplace_back(), read_named_constraint(reader));
-        return {};
-    }
-    DLOG_TRY_ASSIGN(ColumnDefinition column, read_column(database, reader));
-    std::ranges::move(column.constraints, std::back_inserter(definition.constraints));
-    definition.columns.push_back(std::move(column));
-    return {};
-}
-
-Result<Definition> read_definition(Database& database, SqlReader& reader) {
-    Definition definition;
-    if (!reader.take_sign('(')) return syntax_error(reader);
-    while (!reader.take_sign(')')) {
-        DLOG_TRY(read_element(database, reader, definition));
-        if (!reader.take_sign(',') && !reader.peek().is_sign(')')) return syntax_error(reader);
+Result<TableDefinition> resolve_definition(Database& database,
+                                           const parser::CreateTable& statement) {
+    TableDefinition definition;
+    for (const auto& element : statement.elements) {
+        if (const auto* const like = std::get_if<parser::Like>(&element)) {
+            DLOG_TRY(add_like(database, *like, definition));
+        } else if (const auto* const column = std::get_if<parser::Column>(&element)) {
+            DLOG_TRY_ASSIGN(definition.columns.emplace_back(), resolve_column(database, *column));
+            definition.constraints.append_range(column->constraints);
+        } else {
+            definition.constraints.push_back(std::get<Constraint>(element));
+        }
     }
     if (definition.columns.empty())
         return reject("a table must have at least one column",
                       "Use dlog topic create for a topic without columns.");
-    if (reader.peek().is("inherits")) return reject("table inheritance is not supported");
-    if (reader.peek().is("partition") || reader.peek().is("partitioned") ||
-        reader.peek().is("sorted"))
-        return reject("PARTITION BY and SORTED BY are not supported: topics are partitioned by key",
-                      "Set the partition count using WITH (partitions = 3).");
-    reader.take({"using", "heap"});
-    reader.take({"without", "oids"});
-    if (reader.take({"with"})) {
-        DLOG_TRY_ASSIGN(definition.settings, read_settings(database, reader));
-    }
-    reader.take({"on", "commit", "preserve", "rows"});
-    definition.drops_at_commit = reader.take({"on", "commit", "drop"});
-    reader.take({"tablespace", "pg_default"});
-    DLOG_TRY(expect_end(reader));
+    DLOG_TRY_ASSIGN(definition.settings, evaluate_settings(database, statement.settings));
     sort_for_adding(definition.constraints);
     return definition;
 }
@@ -74,17 +50,6 @@ Result<bool> is_new(Database& database, const std::string& name, bool exists, bo
     if (!is_optional) return fail(sqlstate::kDuplicateTable, message);
     database.notice(message + ", skipping");
     return false;
-}
-
-Result<std::string> read_setting_value(Database& database, SqlReader& reader) {
-    const std::string_view sql = schema::take_until(reader);
-    if (sql.empty()) return syntax_error(reader);
-    SqlReader simple(sql);
-    auto value = simple.take_name();
-    if (!value) value = schema::take_string(simple);
-    if (value && simple.is_at_end()) return *std::move(value);
-    DLOG_TRY_ASSIGN(value, database.ask("SELECT (" + std::string(sql) + ")::VARCHAR"));
-    return value.value_or("");
 }
 
 /// A document is stored as the record's value, without conversion.
@@ -100,7 +65,7 @@ Done check_document_column(const Table& table, const Settings& settings) {
     return {};
 }
 
-Done create_defined(Database& database, Table& table, Definition& definition) {
+Done create_defined(Database& database, Table& table, TableDefinition& definition) {
     for (const ColumnDefinition& column : definition.columns)
         DLOG_TRY(add_column(database, table, column));
     for (const contract::Field& field : table.fields)
@@ -134,22 +99,21 @@ Done create_defined(Database& database, Table& table, Definition& definition) {
     return save_table(database, table, std::move(settings));
 }
 
-Done create_relation(Database& database, SqlReader& reader, bool is_stream) {
-    const bool is_optional = reader.take({"if", "not", "exists"});
-    Table table;
-    DLOG_TRY_ASSIGN(table.name, read_relation(reader));
-    if (SqlReader ahead = reader;
-        ahead.take_sign('(') && ahead.take_sign(')') && ahead.take({"with"})) {
-        DLOG_TRY_ASSIGN(Settings settings, read_settings(database, ahead));
-        if (settings.erase("validate_only") > 0 && ahead.is_at_end())
+Done create_stored_table(Database& database, const parser::CreateTable& statement) {
+    const bool is_optional = statement.is_optional;
+    Table table{.name = statement.name};
+    if (statement.elements.empty()) {
+        DLOG_TRY_ASSIGN(Settings settings, evaluate_settings(database, statement.settings));
+        if (settings.erase("validate_only") > 0)
             return check_new_definition(database, table.name, std::move(settings));
     }
-    DLOG_TRY_ASSIGN(Definition definition, read_definition(database, reader));
+    DLOG_TRY_ASSIGN(TableDefinition definition, resolve_definition(database, statement));
     DLOG_TRY(contract::check_no_definition(definition.settings));
-    if (definition.drops_at_commit)
+    if (statement.drops_at_commit)
         return fail(sqlstate::kInvalidTableDefinition,
                     "ON COMMIT can only be used on temporary tables");
-    if (is_stream) definition.settings[std::string(schema::kKindSetting)] = schema::kStreamKind;
+    if (statement.kind == parser::CreateTable::Kind::kStream)
+        definition.settings[std::string(schema::kKindSetting)] = schema::kStreamKind;
     DLOG_TRY(check_not_reserved(table.name));
     DLOG_TRY_ASSIGN(const contract::TopicPtr existing, database.find(table.name));
     DLOG_TRY_ASSIGN(const bool creates, is_new(database, existing ? existing->name : "",
@@ -167,51 +131,16 @@ Done create_relation(Database& database, SqlReader& reader, bool is_stream) {
     return other ? Failure(contract::outdated_definition(table.name)) : created;
 }
 
-}  // namespace
-
-Result<Settings> read_settings(Database& database, SqlReader& reader) {
-    Settings settings;
-    if (!reader.take_sign('(')) return syntax_error(reader);
-    do {
-        auto name = schema::take_string(reader);
-        if (!name) name = schema::take_identifier(reader);
-        if (!name) return syntax_error(reader);
-        while (reader.take_sign('.')) *name += '.' + schema::take_identifier(reader).value_or("");
-        // A staged table would use this setting before the controller validates it, which would
-        // reveal the privileges of the users that it names.
-        if (name == schema::kAuthorsSetting)
-            return reject("sql.authors cannot be set in SQL", "Use dlog topic alter.");
-        std::string value = "true";
-        if (reader.take_sign('=')) {
-            DLOG_TRY_ASSIGN(value, read_setting_value(database, reader));
-        }
-        const bool is_storage = name == "fillfactor" || name == "oids" ||
-                                name->starts_with("autovacuum_") || name->starts_with("toast");
-        if (!is_storage) settings[*name] = std::move(value);
-    } while (reader.take_sign(','));
-    if (!reader.take_sign(')')) return syntax_error(reader);
-    return settings;
-}
-
-Done create_table(Database& database, SqlReader& reader) {
-    return create_relation(database, reader, false);
-}
-
-Done create_stream(Database& database, SqlReader& reader) {
-    return create_relation(database, reader, true);
-}
-
 /// DuckDB stores temporary tables and checks their constraints, but has no serial columns.
-Done create_temporary_table(Database& database, SqlReader& reader) {
-    const bool is_optional = reader.take({"if", "not", "exists"});
-    Table table;
-    DLOG_TRY_ASSIGN(table.name, read_relation(reader));
-    DLOG_TRY_ASSIGN(Definition definition, read_definition(database, reader));
-    DLOG_TRY_ASSIGN(const bool creates,
-                    is_new(database, table.name, database.is_temporary(table.name), is_optional));
+Done create_temporary_table(Database& database, const parser::CreateTable& statement) {
+    const Table table{.name = statement.name};
+    DLOG_TRY_ASSIGN(TableDefinition definition, resolve_definition(database, statement));
+    DLOG_TRY_ASSIGN(
+        const bool creates,
+        is_new(database, table.name, database.is_temporary(table.name), statement.is_optional));
     if (!creates) return {};
     std::string elements;
-    for (auto& [field, is_serial, identity, constraints, member] : definition.columns) {
+    for (auto& [field, is_serial, identity, member] : definition.columns) {
         if (field.is_generated())
             return reject("a temporary table cannot have generated columns", "Use a view.");
         if (!field.domain.empty())
@@ -219,8 +148,8 @@ Done create_temporary_table(Database& database, SqlReader& reader) {
                           "Use its base type here.");
         if (is_serial || identity)
             DLOG_TRY(add_column_sequence(database, table, field,
-                                         identity.value_or(Identity()).options, true));
-        if (const auto sequence = sequence_in(field.default_value))
+                                         identity.value_or(parser::Identity()).options, true));
+        if (const auto sequence = schema::sequence_in(field.default_value))
             field.default_value = next_value_of(*sequence);
         elements += (elements.empty() ? "" : ", ") + quoted(field.name) + ' ' +
                     engine_type(field.type) + (field.is_required ? " NOT NULL" : "");
@@ -236,8 +165,28 @@ Done create_temporary_table(Database& database, SqlReader& reader) {
     DLOG_TRY(database.ask("CREATE TEMP TABLE " + quoted(table.name) + " (" + elements + ')'));
     for (const ColumnDefinition& column : definition.columns)
         DLOG_TRY(database.set_temporary_type(table.name, column.field.name, column.field.type));
-    if (definition.drops_at_commit) database.drop_at_commit(table.name);
+    if (statement.drops_at_commit) database.drop_at_commit(table.name);
     return {};
+}
+
+}  // namespace
+
+Result<Settings> evaluate_settings(Database& database, std::span<const parser::Setting> written) {
+    Settings settings;
+    for (const auto& [name, value, is_expression] : written) {
+        std::optional<std::string> result = value;
+        if (is_expression) {
+            DLOG_TRY_ASSIGN(result, database.ask("SELECT (" + value + ")::VARCHAR"));
+        }
+        settings[name] = result.value_or("");
+    }
+    return settings;
+}
+
+Done create_table(Database& database, const parser::CreateTable& statement) {
+    return statement.kind == parser::CreateTable::Kind::kTemporary
+               ? create_temporary_table(database, statement)
+               : create_stored_table(database, statement);
 }
 
 }  // namespace dlog::ddl

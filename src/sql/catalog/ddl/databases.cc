@@ -35,15 +35,8 @@ Result<contract::TopicPtr> lock_database(Database& database, const std::string& 
 }
 
 /// Accepts the options of PostgreSQL's CREATE DATABASE whose value describes every database.
-Done check_database_option(Database& database, SqlReader& reader) {
-    if (reader.take({"connection"}) && !reader.peek().is("limit")) return syntax_error(reader);
-    DLOG_TRY_ASSIGN(const std::string option, read_name(reader));
-    reader.take_sign('=');
-    const bool is_negative = reader.take_sign('-');
-    if (reader.is_at_end() || reader.peek().kind == SqlToken::Kind::kSign)
-        return syntax_error(reader);
-    const std::string value = (is_negative ? "-" : "") + lower_ascii(reader.peek().value());
-    reader.skip();
+Done check_database_option(Database& database, const std::string& option,
+                           const std::string& value) {
     const auto is_any = [](const std::string& text, std::initializer_list<std::string_view> all) {
         return std::ranges::count(all, text) > 0;
     };
@@ -87,21 +80,11 @@ Done wait_until_unused(Database& database, const std::string& name, bool is_forc
 
 }  // namespace
 
-Done create_database(Database& database, SqlReader& reader) {
-    DLOG_TRY_ASSIGN(const std::string name, read_name(reader));
+Done create_database(Database& database, const parser::CreateDatabase& statement) {
+    const std::string& name = statement.name;
     DLOG_TRY(names::check_namespace_name("database", name));
-    std::optional<SqlReader> owner;
-    reader.take({"with"});
-    while (!reader.is_at_end() && !reader.peek().is_sign(';')) {
-        if (!reader.take({"owner"})) {
-            DLOG_TRY(check_database_option(database, reader));
-            continue;
-        }
-        reader.take_sign('=');
-        if (!reader.peek().is("default")) owner = reader;
-        DLOG_TRY(read_name(reader));
-    }
-    DLOG_TRY(expect_end(reader));
+    for (const parser::Setting& option : statement.options)
+        DLOG_TRY(check_database_option(database, option.name, option.value));
     if (names::is_default_database(lower_ascii(name)) || name == "template0")
         return fail(kDuplicateDatabase, "database " + quoted(name) + " already exists");
     const std::string topic = names::database_topic(name);
@@ -126,36 +109,25 @@ Done create_database(Database& database, SqlReader& reader) {
         database.notice(
             "from now on, clients reach the default database only as \"dlog\", "
             "\"postgres\", \"template1\" or under their user name");
-    if (!owner) return {};
+    if (!statement.owner) return {};
     DLOG_TRY_ASSIGN(const contract::TopicPtr created, database.find(topic));
-    return set_owner(database, created, *owner);
+    return set_owner(database, created, *statement.owner);
 }
 
-Done alter_database(Database& database, SqlReader& reader) {
-    DLOG_TRY_ASSIGN(const std::string name, read_name(reader));
-    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, lock_database(database, name));
-    if (topic == nullptr) return no_such_database(name);
-    if (!reader.take({"owner", "to"}))
-        return reject("only the owner of a database can be altered",
-                      "A client can send settings when it connects: options=-c name=value.");
-    DLOG_TRY(set_owner(database, topic, reader));
-    return expect_end(reader);
+Done alter_database(Database& database, const parser::Alter& alter) {
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, lock_database(database, alter.name));
+    if (topic == nullptr) return no_such_database(alter.name);
+    return set_owner(database, topic, alter.first<parser::SetOwner>()->owner);
 }
 
-Done drop_database(Database& database, SqlReader& reader) {
-    const bool is_optional = reader.take({"if", "exists"});
-    DLOG_TRY_ASSIGN(const std::string name, read_name(reader));
-    reader.take({"with"});
-    const bool is_forced = reader.take_sign('(');
-    if (is_forced && !(reader.take({"force"}) && reader.take_sign(')')))
-        return syntax_error(reader);
-    DLOG_TRY(expect_end(reader));
+Done drop_database(Database& database, const parser::Drop& drop) {
+    const std::string& name = drop.names.at(0);
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, lock_database(database, name));
-    if (topic == nullptr && !is_optional) return no_such_database(name);
+    if (topic == nullptr && !drop.is_optional) return no_such_database(name);
     if (topic == nullptr) return database.skip_drop("database " + quoted(name));
     if (database.database_name() == name)
         return fail(sqlstate::kObjectInUse, "cannot drop the currently open database");
-    DLOG_TRY(wait_until_unused(database, name, is_forced));
+    DLOG_TRY(wait_until_unused(database, name, drop.is_forced));
     DLOG_TRY(drop_members(database, topic->name, true));
     return database.drop(topic);
 }

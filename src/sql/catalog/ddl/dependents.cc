@@ -9,6 +9,7 @@
 #include "base/joined.h"
 #include "base/quotes.h"
 #include "base/result.h"
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "ddl/recorded_columns.h"
 #include "ddl/schemas.h"
@@ -19,7 +20,6 @@
 #include "schema/descriptor_settings.h"
 #include "schema/names.h"
 #include "schema/object.h"
-#include "schema/sql_parts.h"
 #include "statements/live/definition.h"
 #include "statements/names/binding.h"
 #include "statements/routines/routine.h"
@@ -60,29 +60,10 @@ std::vector<names::Reference> calls_of(std::string_view sql, const std::string& 
     return references;
 }
 
-/// Returns the strings of `'name'::regclass` and `CAST('name' AS regclass)`, the last first.
-std::vector<names::Reference> regclass_literals(std::string_view sql) {
-    std::vector<names::Reference> literals;
-    for (SqlReader reader(sql); !reader.is_at_end(); reader.skip()) {
-        const SqlToken& token = reader.peek();
-        if (token.kind != SqlToken::Kind::kString) continue;
-        SqlReader ahead = reader;
-        const auto text = schema::take_string(ahead);
-        if (!text || (!ahead.take({"as"}) && !(ahead.take_sign(':') && ahead.take_sign(':'))))
-            continue;
-        if (ahead.take({"pg_catalog"})) ahead.take_sign('.');
-        if (!ahead.peek().is("regclass")) continue;
-        const auto begin = static_cast<std::size_t>(token.text.data() - sql.data());
-        literals.push_back({begin, begin + token.text.size(), names::parse_name(*text)});
-    }
-    std::ranges::reverse(literals);
-    return literals;
-}
-
 std::string with_regclass_renamed(std::string sql, const names::Name& from, const names::Name& to) {
     const std::string literal =
         in_quotes(schema::quoted_name(to.schema) + '.' + schema::quoted_name(to.object), '\'');
-    for (const names::Reference& each : regclass_literals(sql)) {
+    for (const names::Reference& each : names::find_regclass_literals(sql)) {
         const auto& parts = each.parts;
         if (!parts.empty() && parts.back() == from.object &&
             from.schema ==
@@ -304,7 +285,7 @@ Done follow_column(Database& database, const contract::Topic& table,
 }
 
 Result<std::string> with_regclass_qualified(Database& database, std::string sql) {
-    for (const names::Reference& each : regclass_literals(sql)) {
+    for (const names::Reference& each : names::find_regclass_literals(sql)) {
         if (each.parts.size() != 1) continue;
         DLOG_TRY_ASSIGN(const auto name,
                         database.ask("SELECT quote_ident(nspname) || '.' || quote_ident(relname) "

@@ -87,30 +87,35 @@ Done add_referring(Database& database, std::vector<std::string>& names, bool cas
 
 }  // namespace
 
-Done drop_tables(Database& database, SqlReader& reader) {
-    const bool is_optional = reader.take({"if", "exists"});
-    DLOG_TRY_ASSIGN(auto names, read_relations(reader));
-    const bool cascades = take_cascade(reader);
-    const bool purges = reader.take({"purge"});
-    DLOG_TRY(expect_end(reader));
-    DLOG_TRY_ASSIGN(names, find_topics(database, names, "DROP TABLE temp.", is_optional));
+Done drop_tables(Database& database, const parser::Drop& drop) {
+    DLOG_TRY_ASSIGN(const auto names,
+                    find_topics(database, drop.names, "DROP TABLE temp.", drop.is_optional));
     for (const std::string& name : names)
-        DLOG_TRY(drop_table(database, name, names, cascades, purges));
+        DLOG_TRY(drop_table(database, name, names, drop.cascades, drop.purges));
     return {};
 }
 
-Done truncate_tables(Database& database, SqlReader& reader) {
-    reader.take({"table"});
-    DLOG_TRY_ASSIGN(auto names, read_relations(reader));
-    const bool restarts =
-        !reader.take({"continue", "identity"}) && reader.take({"restart", "identity"});
-    const bool cascades = take_cascade(reader);
-    DLOG_TRY(expect_end(reader));
-    DLOG_TRY_ASSIGN(names, find_topics(database, names, "DELETE FROM temp.", false));
-    DLOG_TRY(add_referring(database, names, cascades));
+Done drop_external(Database& database, const parser::Drop& drop) {
+    const bool is_table = drop.kind == parser::ObjectKind::kExternalTable;
+    const std::string noun = is_table ? "external table" : "external location";
+    for (const std::string& name : drop.names) {
+        DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.lock(name));
+        if (!topic && !drop.is_optional) return Failure(database.missing(name));
+        if ((topic && (!topic->external || is_external_location(*topic) == is_table)) ||
+            (is_table && database.is_temporary(name)))
+            return fail(sqlstate::kWrongObjectType, quoted(name) + " is not an " + noun);
+        if (!is_table)
+            DLOG_TRY(topic ? database.purge(topic) : database.skip_drop(noun + ' ' + quoted(name)));
+    }
+    return is_table ? drop_tables(database, drop) : Done();
+}
+
+Done truncate_tables(Database& database, const parser::Truncate& truncate) {
+    DLOG_TRY_ASSIGN(auto names, find_topics(database, truncate.names, "DELETE FROM temp.", false));
+    DLOG_TRY(add_referring(database, names, truncate.cascades));
     for (const std::string& name : names) {
         DLOG_TRY(database.empty(name));
-        if (!restarts) continue;
+        if (!truncate.restarts_identity) continue;
         DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, name));
         for (const contract::TopicPtr& sequence : sequences)
             DLOG_TRY(

@@ -4,36 +4,16 @@
 
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "base/trim.h"
 #include "ddl/constraints.h"
 #include "ddl/rewrites.h"
 #include "ddl/syntax.h"
-#include "schema/columns.h"
-#include "schema/foreign_sql.h"
 #include "schema/generated.h"
-#include "schema/sql_parts.h"
 
 namespace dlog::ddl {
 
 Done set_generation(contract::Field& field, std::string_view sql) {
-    const std::string plain = schema::self_contained(sql).value_or("");
-    // The setting's parser recognizes a string only after a space, a comma or a parenthesis.
-    std::string text;
-    const char* copied = plain.data();
-    for (SqlReader reader(plain); !reader.is_at_end(); reader.skip()) {
-        const std::string_view token = reader.peek().text;
-        text.append(copied, token.data());
-        if (token[0] == '\'' && !text.empty() &&
-            std::string_view("|=<>[+-*/~@?&").contains(text.back()))
-            text += ' ';
-        text += token;
-        copied = token.data() + token.size();
-    }
-    field.generation = trim(text);
-    const std::vector<schema::Column> kept = {
-        {.name = "a", .type = "INT", .generation = field.generation}, {.name = "b", .type = "INT"}};
-    if (field.is_generated() && schema::parse_columns(schema::columns_text(kept)) == kept)
-        return {};
+    field.generation = schema::storable_expression(sql);
+    if (field.is_generated()) return {};
     return reject("the expression of column " + quoted(field.name) +
                       " cannot be stored in the topic's schema",
                   "Write string literals in single quotes, each preceded by a space.");
@@ -67,23 +47,17 @@ Done apply_generation(Database& database, Table& table, const std::string& colum
     });
 }
 
-Done alter_generation(Database& database, SqlReader& reader, Table& table, std::string column) {
-    const std::string subject = "column " + quoted(column) + " of relation " + quoted(table.name);
-    const bool is_set = reader.take({"set", "expression", "as"});
-    if (!is_set && !reader.take({"drop", "expression"}))
-        return fail(sqlstate::kSyntaxError, subject + " is a generated column",
-                    "Use SET EXPRESSION AS (...) or DROP EXPRESSION.");
-    const bool is_optional = !is_set && reader.take({"if", "exists"});
+Done alter_generation(Database& database, Table& table, const std::string& column,
+                      const parser::SetExpression& change) {
     if (!table.find_field(column)->is_generated()) {
-        const std::string message = subject + " is not a generated column";
-        if (!is_optional) return fail(sqlstate::kObjectNotInPrerequisiteState, message);
+        const std::string message = "column " + quoted(column) + " of relation " +
+                                    quoted(table.name) + " is not a generated column";
+        if (!change.is_optional) return fail(sqlstate::kObjectNotInPrerequisiteState, message);
         database.notice(message + ", skipping");
         return {};
     }
-    if (is_set) {
-        const auto sql = schema::take_bracketed(reader);
-        if (!sql) return syntax_error(reader);
-        DLOG_TRY(set_generation(*table.find_field(column), *sql));
+    if (!change.expression.empty()) {
+        DLOG_TRY(set_generation(*table.find_field(column), change.expression));
         return apply_generation(database, table, column);
     }
     if (!table.find_field(column)->is_stored)

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "ddl/table.h"
+#include "statements/parser/definitions.h"
 
 namespace dlog::ddl {
 
@@ -17,9 +18,9 @@ namespace dlog::ddl {
 /// Saves a table whose generated column is new or has changed, and checks its rows. The rows of a
 /// keyed table are rewritten for a STORED column.
 [[nodiscard]] Done apply_generation(Database& database, Table& table, const std::string& column);
-/// Executes SET EXPRESSION or DROP EXPRESSION, and rejects other actions on a generated column.
-[[nodiscard]] Done alter_generation(Database& database, SqlReader& reader, Table& table,
-                                    std::string column);
+/// Executes SET EXPRESSION or DROP EXPRESSION on an existing column.
+[[nodiscard]] Done alter_generation(Database& database, Table& table, const std::string& column,
+                                    const parser::SetExpression& change);
 
 /// Returns the names of the generated columns that read this column.
 [[nodiscard]] Result<std::vector<std::string>> generated_from(Database& database,

@@ -6,11 +6,13 @@
 #include "base/ascii.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "base/trim.h"
 #include "ddl/constraints.h"
-#include "ddl/member_path.h"
 #include "ddl/schemas.h"
 #include "ddl/syntax.h"
 #include "ddl/views.h"
+#include "statements/parser/fragments.h"
+#include "statements/parser/member_path.h"
 
 namespace dlog::ddl {
 
@@ -25,21 +27,21 @@ std::optional<schema::Index> served_index(const Constraint& read) {
     if (!is_ordered && read.method != schema::kPropertyIndex) return std::nullopt;
     if (!read.condition.empty()) return std::nullopt;
     schema::Index index{.name = read.name, .kind = read.method};
-    for (const std::string& key : read.keys) {
-        SqlReader reader(key);
-        auto name = reader.take_name();
-        if (!name) return std::nullopt;
+    for (const std::string& text : read.keys) {
+        parser::IndexKey key = parser::parse_index_key(text);
         // Django sends these operator classes. They request byte order, which every index uses.
-        if (!reader.take({"text_pattern_ops"})) reader.take({"varchar_pattern_ops"});
-        schema::read_index_order(reader, index.columns.emplace_back(*std::move(name)));
-        if (!reader.is_at_end()) return std::nullopt;
+        const std::string operators = lower_ascii(trim(key.operators, "\""));
+        if (key.column.name.empty() || !(operators.empty() || operators == "text_pattern_ops" ||
+                                         operators == "varchar_pattern_ops"))
+            return std::nullopt;
+        index.columns.push_back(std::move(key.column));
     }
     return index;
 }
 
 /// Whether the engine uses this index of an expression.
 bool is_member_index(const Table& table, const Constraint& read) {
-    const auto path = indexed_member(read);
+    const auto path = parser::indexed_member(read);
     const contract::Field* const field = path ? table.topic->find_field(path->column) : nullptr;
     return field != nullptr && table.topic->is_keyed() &&
            (equal_ignoring_case(field->type, "json") || equal_ignoring_case(field->type, "jsonb"));
@@ -53,32 +55,6 @@ Done check_method(const std::string& method) {
         if (method == known) return {};
     return fail(sqlstate::kUndefinedObject, "access method " + quoted(method) + " does not exist",
                 "Use btree for comparisons, fulltext for words in text, or hnsw for vectors.");
-}
-
-/// Reads `(column [operator class]) [WITH (...)]` of a fulltext or hnsw index.
-Done read_search_index(SqlReader& reader, schema::Index& index, bool is_unique) {
-    const std::string lacks = "access method " + quoted(index.kind) + " does not support ";
-    if (is_unique) return reject(lacks + "unique indexes");
-    if (!reader.take_sign('(')) return syntax_error(reader);
-    do {
-        const auto name = reader.take_name();
-        if (name) {
-            schema::IndexColumn& column = index.columns.emplace_back(*name);
-            schema::read_operator_class(reader, column);
-            schema::read_index_order(reader, column);
-        }
-        if (reader.is_at_end() || (!name && !reader.peek().is_sign('(')))
-            return syntax_error(reader);
-        if (!reader.peek().is_sign(',') && !reader.peek().is_sign(')'))
-            return reject(lacks + "expressions", "Index a generated column instead.");
-    } while (reader.take_sign(','));
-    reader.skip();
-    if (reader.peek().is("include")) return reject(lacks + "included columns");
-    if (!schema::read_index_options(reader, index)) return syntax_error(reader);
-    if (reader.peek().is("where"))
-        return reject(lacks + "partial indexes",
-                      "Remove WHERE. Queries with a filter use the index.");
-    return {};
 }
 
 Done add_read_index(Database& database, Table& table, Constraint read, std::string label) {
@@ -141,81 +117,49 @@ Done add_index(Database& database, Table& table, schema::Index index) {
     return {};
 }
 
-Done create_index(Database& database, SqlReader& reader, bool is_unique, const std::string& text) {
-    // CONCURRENTLY is ignored, because statements never wait for an index.
-    reader.take({"concurrently"});
-    const bool is_optional = reader.take({"if", "not", "exists"});
-    Constraint read{.name = "", .is_unique = is_unique, .method = std::string(schema::kBtreeIndex)};
-    if (is_optional && reader.peek().is("on")) return syntax_error(reader);
-    if (!reader.peek().is("on")) {
-        DLOG_TRY_ASSIGN(read.name, read_name(reader));
-    }
-    if (!reader.take({"on"})) return syntax_error(reader);
-    reader.take({"only"});
-    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
-    if (reader.take({"using"})) {
-        DLOG_TRY_ASSIGN(read.method, read_name(reader));
-    }
-    if (database.is_temporary(name)) {
-        if (schema::Index{.kind = read.method}.is_search())
-            return reject("a temporary table cannot have an index of method " + quoted(read.method),
-                          "Queries on the table work without it.");
+Done create_index(Database& database, const parser::CreateIndex& index, const std::string& text) {
+    const Constraint& definition = index.definition;
+    if (database.is_temporary(index.table)) {
+        if (index.search)
+            return reject(
+                "a temporary table cannot have an index of method " + quoted(definition.method),
+                "Queries on the table work without it.");
         DLOG_TRY(database.ask(text));
         return {};
     }
-    const bool has_label = read.method == schema::kPropertyIndex;
-    std::string label = has_label ? reader.take_name().value_or("") : "";
-    DLOG_TRY(check_method(read.method));
-    schema::Index search{.name = read.name, .kind = read.method};
-    if (search.is_search()) {
-        DLOG_TRY(read_search_index(reader, search, is_unique));
-    } else if ((has_label && label.empty()) || !schema::read_index_keys(reader, read)) {
-        return syntax_error(reader);
-    }
-    DLOG_TRY(expect_end(reader));
-    DLOG_TRY_ASSIGN(Table table, load_table(database, name));
-    if (const Done is_free = check_free_index(database, table, read.name);
-        is_optional && !is_free) {
+    DLOG_TRY(check_method(definition.method));
+    DLOG_TRY_ASSIGN(Table table, load_table(database, index.table));
+    if (const Done is_free = check_free_index(database, table, definition.name);
+        index.is_optional && !is_free) {
         database.notice(is_free.error().message + ", skipping");
         return {};
     }
     DLOG_TRY(check_not_external(*table.topic, "create an index on"));
-    DLOG_TRY(search.is_search()
-                 ? add_index(database, table, std::move(search))
-                 : add_read_index(database, table, std::move(read), std::move(label)));
+    DLOG_TRY(index.search ? add_index(database, table, *index.search)
+                          : add_read_index(database, table, definition, index.label));
     return save_table(database, table);
 }
 
-Done alter_index(Database& database, SqlReader& reader) {
-    const bool is_optional = reader.take({"if", "exists"});
-    DLOG_TRY_ASSIGN(const std::string from, read_relation(reader));
-    if (!reader.take({"rename", "to"}))
-        return reject("an index can only be renamed", "Use DROP INDEX, then CREATE INDEX.");
-    DLOG_TRY_ASSIGN(const std::string to, read_name(reader));
-    DLOG_TRY(expect_end(reader));
-    auto table = table_of_index(database, from);
+Done alter_index(Database& database, const parser::Alter& alter) {
+    auto table = table_of_index(database, alter.name);
     if (!table)
-        return is_optional ? skip_missing(database, Failure(table.error()))
-                           : Failure(table.error());
+        return alter.is_optional ? skip_missing(database, Failure(table.error()))
+                                 : Failure(table.error());
     DLOG_TRY(database.check_deferred());
-    DLOG_TRY_ASSIGN(const std::string old, local_name(database, from));
-    DLOG_TRY(rename_constraint(database, *table, old, to));
+    DLOG_TRY_ASSIGN(const std::string old, local_name(database, alter.name));
+    DLOG_TRY(rename_constraint(database, *table, old, alter.first<parser::Rename>()->name));
     return save_table(database, *table);
 }
 
-Done drop_indexes(Database& database, SqlReader& reader) {
-    reader.take({"concurrently"});
-    const bool is_optional = reader.take({"if", "exists"});
-    DLOG_TRY_ASSIGN(const auto names, read_relations(reader));
-    const bool cascades = take_cascade(reader);
-    DLOG_TRY(expect_end(reader));
-    for (const std::string& name : names) {
+Done drop_indexes(Database& database, const parser::Drop& drop) {
+    for (const std::string& name : drop.names) {
         if (database.is_temporary(name)) {
             DLOG_TRY(database.ask("DROP INDEX temp." + quoted(name)));
             continue;
         }
-        Done dropped = drop_index(database, name, cascades);
-        DLOG_TRY(is_optional ? skip_missing(database, std::move(dropped)) : std::move(dropped));
+        Done dropped = drop_index(database, name, drop.cascades);
+        DLOG_TRY(drop.is_optional ? skip_missing(database, std::move(dropped))
+                                  : std::move(dropped));
     }
     return {};
 }

@@ -1,17 +1,18 @@
-/// Index statements. Each reader is positioned after the keyword INDEX. `text` is the whole
-/// statement, which the engine runs directly for a temporary table.
+/// Index statements.
 #pragma once
 
 #include <string>
 
 #include "ddl/table.h"
+#include "statements/parser/definitions.h"
 
 namespace dlog::ddl {
 
-[[nodiscard]] Done create_index(Database& database, SqlReader& reader, bool is_unique,
+/// For a temporary table, the engine runs `text`, the whole statement, directly.
+[[nodiscard]] Done create_index(Database& database, const parser::CreateIndex& index,
                                 const std::string& text);
-[[nodiscard]] Done alter_index(Database& database, SqlReader& reader);
-[[nodiscard]] Done drop_indexes(Database& database, SqlReader& reader);
+[[nodiscard]] Done alter_index(Database& database, const parser::Alter& alter);
+[[nodiscard]] Done drop_indexes(Database& database, const parser::Drop& drop);
 
 /// Returns the table that has the index. Fails with 42704 if none has.
 [[nodiscard]] Result<Table> table_of_index(Database& database, const std::string& index);

@@ -1,7 +1,5 @@
 #include "ddl/like_clause.h"
 
-#include <algorithm>
-#include <array>
 #include <set>
 #include <utility>
 
@@ -15,43 +13,19 @@ namespace {
 
 using LikeParts = std::set<std::string_view>;
 
-/// Bounds a definition that repeats the clause. It is PostgreSQL's limit for a table.
-constexpr std::size_t kLikeColumnsMax = 1600;
-
-Result<LikeParts> read_like_parts(SqlReader& reader) {
-    constexpr std::array<std::string_view, 9> kParts = {"comments", "compression", "constraints",
-                                                        "defaults", "generated",   "identity",
-                                                        "indexes",  "statistics",  "storage"};
-    LikeParts parts;
-    while (reader.peek().is("including") || reader.peek().is("excluding")) {
-        const bool includes = reader.peek().is("including");
-        reader.skip();
-        const auto is_named = [&](std::string_view part) {
-            return reader.peek().is(part) || reader.peek().is("all");
-        };
-        if (std::ranges::none_of(kParts, is_named)) return syntax_error(reader);
-        for (const std::string_view part : kParts) {
-            if (is_named(part) && includes) parts.insert(part);
-            if (is_named(part) && !includes) parts.erase(part);
-        }
-        reader.skip();
-    }
-    return parts;
-}
-
 /// The copy of an identity column gets a sequence of its own, with the same options.
-Result<Identity> identity_like(Database& database, const schema::Constraint& source) {
+Result<parser::Identity> identity_like(Database& database, const schema::Constraint& source) {
     DLOG_TRY_ASSIGN(const Table table, read_table(database, source.name));
     const auto& sequence = table.topic->sequence;
     if (!sequence)
         return fail(sqlstate::kWrongObjectType, quoted(table.name) + " is not a sequence");
-    return Identity{.is_always = source.is_always,
-                    .options = {.increment = sequence->increment,
-                                .least = std::optional(sequence->least),
-                                .most = std::optional(sequence->most),
-                                .start = sequence->start,
-                                .cache = sequence->cache,
-                                .is_cycling = sequence->is_cycling}};
+    return parser::Identity{.is_always = source.is_always,
+                            .options = {.increment = sequence->increment,
+                                        .least = std::optional(sequence->least),
+                                        .most = std::optional(sequence->most),
+                                        .start = sequence->start,
+                                        .cache = sequence->cache,
+                                        .is_cycling = sequence->is_cycling}};
 }
 
 Result<ColumnDefinition> column_like(Database& database, Table& source,
@@ -77,7 +51,7 @@ Result<ColumnDefinition> column_like(Database& database, Table& source,
 }
 
 /// The copies get new names, because the names of indexes are unique in a schema.
-void add_indexes_like(Table& source, Definition& definition) {
+void add_indexes_like(Table& source, TableDefinition& definition) {
     using schema::ConstraintKind;
     if (auto key = source.key_columns(); !key.empty())
         definition.constraints.push_back(
@@ -94,9 +68,9 @@ void add_indexes_like(Table& source, Definition& definition) {
 
 }  // namespace
 
-Done read_like_clause(Database& database, SqlReader& reader, Definition& definition) {
-    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
-    DLOG_TRY_ASSIGN(const LikeParts parts, read_like_parts(reader));
+Done add_like(Database& database, const parser::Like& like, TableDefinition& definition) {
+    const std::string& name = like.source;
+    const LikeParts& parts = like.parts;
     const auto reject_source = [&] {
         return reject("LIKE cannot copy " + quoted(name) +
                           ": it must be a table that declares its columns, and not a temporary one",
@@ -105,9 +79,7 @@ Done read_like_clause(Database& database, SqlReader& reader, Definition& definit
     if (database.is_temporary(name)) return reject_source();
     DLOG_TRY_ASSIGN(Table source, read_table(database, name));
     if (source.fields.empty() || source.topic->sequence) return reject_source();
-    if (definition.columns.size() + source.fields.size() > kLikeColumnsMax)
-        return fail(sqlstate::kTooManyColumns,
-                    "tables can have at most " + std::to_string(kLikeColumnsMax) + " columns");
+    DLOG_TRY(check_column_count(definition.columns.size() + source.fields.size()));
     for (const contract::Field& field : source.fields) {
         DLOG_TRY_ASSIGN(definition.columns.emplace_back(),
                         column_like(database, source, field, parts));

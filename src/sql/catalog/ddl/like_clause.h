@@ -7,7 +7,7 @@
 
 namespace dlog::ddl {
 
-struct Definition {
+struct TableDefinition {
     std::vector<ColumnDefinition> columns;
     /// Both table constraints and column constraints.
     std::vector<schema::Constraint> constraints;
@@ -15,11 +15,11 @@ struct Definition {
     std::vector<schema::Index> indexes;
     std::vector<schema::Comment> comments;
     Settings settings;
-    bool drops_at_commit = false;
 };
 
-/// Reads `source [INCLUDING | EXCLUDING part]...`, and adds the source's columns and the included
-/// parts. As in PostgreSQL, foreign keys and settings are never copied.
-[[nodiscard]] Done read_like_clause(Database& database, SqlReader& reader, Definition& definition);
+/// Adds the source's columns and the included parts. As in PostgreSQL, foreign keys and settings
+/// are never copied.
+[[nodiscard]] Done add_like(Database& database, const parser::Like& like,
+                            TableDefinition& definition);
 
 }  // namespace dlog::ddl

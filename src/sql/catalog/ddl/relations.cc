@@ -66,16 +66,14 @@ Done rename_table(Database& database, Table& table, const std::string& name) {
     return {};
 }
 
-Result<std::string> read_owner(Database& database, SqlReader& reader) {
-    if (!reader.take({"current_user"}) && !reader.take({"current_role"}) &&
-        !reader.take({"session_user"}))
-        return read_name(reader);
+Result<std::string> user_of(Database& database, const parser::Role& role) {
+    if (!role.name.empty()) return role.name;
     DLOG_TRY_ASSIGN(const auto user, database.ask("SELECT current_user::VARCHAR"));
     return user.value_or("");
 }
 
-Done set_owner(Database& database, const contract::TopicPtr& topic, SqlReader& reader) {
-    DLOG_TRY_ASSIGN(const std::string owner, read_owner(database, reader));
+Done set_owner(Database& database, const contract::TopicPtr& topic, const parser::Role& role) {
+    DLOG_TRY_ASSIGN(const std::string owner, user_of(database, role));
     DLOG_TRY_ASSIGN(auto owned, owned_sequences(database, topic->name));
     DLOG_TRY_ASSIGN(const contract::TopicPtr conflicts,
                     database.find(conflict_table_name(topic->name)));

@@ -4,16 +4,16 @@
 #include <string>
 
 #include "ddl/table.h"
+#include "statements/parser/definitions.h"
 
 namespace dlog::ddl {
 
 /// Also renames the conflict table, and updates foreign keys and sequences. Saves the table.
 [[nodiscard]] Done rename_table(Database& database, Table& table, const std::string& name);
-/// The reader is positioned after OWNER TO. A table's sequences and conflict table follow it.
+/// A table's sequences and conflict table follow it.
 [[nodiscard]] Done set_owner(Database& database, const contract::TopicPtr& topic,
-                             SqlReader& reader);
+                             const parser::Role& role);
 
-/// Reads a user name, or CURRENT_USER.
-[[nodiscard]] Result<std::string> read_owner(Database& database, SqlReader& reader);
+[[nodiscard]] Result<std::string> user_of(Database& database, const parser::Role& role);
 
 }  // namespace dlog::ddl

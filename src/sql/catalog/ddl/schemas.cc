@@ -44,16 +44,12 @@ std::string first_names(const std::vector<TopicPtr>& topics) {
            (topics.size() > kShownMax ? ", ..." : "");
 }
 
-/// The kind and the name of an object, as DROP and ALTER take them.
-std::string object_text(const contract::Topic& topic) {
-    const std::string_view kind = topic.object_kind();
-    const char* word = "TABLE ";
-    if (!kind.empty()) word = kind == "domain" ? "DOMAIN " : "TYPE ";
-    if (topic.sequence) word = "SEQUENCE ";
-    if (!topic.view.empty() && topic.fields.empty()) word = "VIEW ";
-    if (topic.is_live())
-        word = topic.is_materialized() ? "MATERIALIZED VIEW " : "CONTINUOUS QUERY ";
-    return word + quoted(topic.name);
+parser::ObjectKind kind_of_member(const contract::Topic& topic) {
+    using enum parser::ObjectKind;
+    if (topic.is_live()) return topic.is_materialized() ? kMaterializedView : kContinuousQuery;
+    if (!topic.view.empty() && topic.fields.empty()) return kView;
+    if (topic.sequence) return kSequence;
+    return topic.object.empty() ? kTable : kType;
 }
 
 /// Orders objects so that each is handled before the topics that it owns and the types that it
@@ -159,7 +155,9 @@ Done rename_schema(Database& database, const TopicPtr& schema, const std::string
             DLOG_TRY(rename_function(database, topic, to));
             continue;
         }
-        DLOG_TRY(run(database, "ALTER " + object_text(*topic) + " RENAME TO " + quoted(to)));
+        DLOG_TRY(run(database, parser::Alter{.kind = kind_of_member(*topic),
+                                             .name = topic->name,
+                                             .actions = {parser::Rename{to}}}));
     }
     DLOG_TRY_ASSIGN(const TopicPtr created, database.find(prefix));
     if (created != nullptr && !schema->owner.empty() && schema->owner != created->owner)
@@ -173,7 +171,9 @@ Done rename_schema(Database& database, const TopicPtr& schema, const std::string
 Done drop_member(Database& database, const TopicPtr& topic) {
     if (is_namespace_topic(*topic) || is_external_location(*topic)) return database.drop(topic);
     if (topic->object_kind() != "function")
-        return run(database, "DROP " + object_text(*topic) + " CASCADE");
+        return run(
+            database,
+            parser::Drop{.kind = kind_of_member(*topic), .names = {topic->name}, .cascades = true});
     // DROP FUNCTION would need the signature of each overload.
     DLOG_TRY(database.drop(topic));
     const std::string name = topic->name.substr(0, topic->name.rfind(names::kFunctionEnding));
@@ -187,19 +187,12 @@ Done drop_member(Database& database, const TopicPtr& topic) {
     return {};
 }
 
-Done create_schema(Database& database, SqlReader& reader) {
-    const bool is_optional = reader.take({"if", "not", "exists"});
-    std::optional<SqlReader> owner;
-    if (reader.take({"authorization"})) owner = reader;
-    DLOG_TRY_ASSIGN(const std::string name,
-                    owner ? read_owner(database, reader) : read_name(reader));
-    if (!owner && reader.take({"authorization"})) {
-        owner = reader;
-        reader.skip();
+Done create_schema(Database& database, const parser::CreateSchema& statement) {
+    const auto& owner = statement.owner;
+    std::string name = statement.name;
+    if (name.empty() && owner) {
+        DLOG_TRY_ASSIGN(name, user_of(database, *owner));
     }
-    if (reader.peek().is("create") || reader.peek().is("grant"))
-        return reject("CREATE SCHEMA cannot contain other statements", "Run them after it.");
-    DLOG_TRY(expect_end(reader));
     // DROP SCHEMA only empties `public`, and scripts create it again afterwards.
     if (name == names::kPublic) return duplicate_schema(database, name, true);
     DLOG_TRY_ASSIGN(const std::string prefix, new_schema_topic(database, name));
@@ -207,7 +200,7 @@ Done create_schema(Database& database, SqlReader& reader) {
     if (topic != nullptr && !is_namespace_topic(*topic))
         return fail(sqlstate::kDuplicateObject,
                     "the topic " + quoted(prefix) + " has the name that the schema needs");
-    if (topic != nullptr) return duplicate_schema(database, name, is_optional);
+    if (topic != nullptr) return duplicate_schema(database, name, statement.is_optional);
     const Done created = add_schema(database, prefix);
     // If another session has just created the schema, the statement runs again and finds it.
     if (!created && created.error().sqlstate == sqlstate::kDuplicateTable)
@@ -217,34 +210,21 @@ Done create_schema(Database& database, SqlReader& reader) {
     return topic ? set_owner(database, topic, *owner) : Done();
 }
 
-Done alter_schema(Database& database, SqlReader& reader) {
-    DLOG_TRY_ASSIGN(const std::string name, read_name(reader));
-    const bool sets_owner = reader.take({"owner", "to"});
-    if (!sets_owner && !reader.take({"rename", "to"})) return syntax_error(reader);
-    if (name == names::kPublic) {
-        if (!sets_owner) return reject("the schema \"public\" cannot be renamed");
+Done alter_schema(Database& database, const parser::Alter& alter) {
+    const auto* const change = alter.first<parser::SetOwner>();
+    if (alter.name == names::kPublic) {
+        if (change == nullptr) return reject("the schema \"public\" cannot be renamed");
         database.notice("OWNER TO is ignored: the schema \"public\" has no owner");
         return {};
     }
-    DLOG_TRY_ASSIGN(const TopicPtr schema, lock_schema(database, name, false));
-    if (sets_owner) {
-        DLOG_TRY(set_owner(database, schema, reader));
-        return expect_end(reader);
-    }
-    DLOG_TRY_ASSIGN(const std::string to, read_name(reader));
-    DLOG_TRY(expect_end(reader));
-    return rename_schema(database, schema, to);
+    DLOG_TRY_ASSIGN(const TopicPtr schema, lock_schema(database, alter.name, false));
+    if (change != nullptr) return set_owner(database, schema, change->owner);
+    return rename_schema(database, schema, alter.first<parser::Rename>()->name);
 }
 
-Done drop_schemas(Database& database, SqlReader& reader) {
-    const bool is_optional = reader.take({"if", "exists"});
-    std::vector<std::string> listed;
-    do {
-        DLOG_TRY_ASSIGN(listed.emplace_back(), read_name(reader));
-    } while (reader.take_sign(','));
-    const bool cascades = take_cascade(reader);
-    DLOG_TRY(expect_end(reader));
-    for (const std::string& name : listed) {
+Done drop_schemas(Database& database, const parser::Drop& drop) {
+    const bool cascades = drop.cascades;
+    for (const std::string& name : drop.names) {
         if (name == names::kPublic && database.database_name().empty())
             return reject("the schema \"public\" of the default database cannot be dropped",
                           "It contains every Kafka topic. Use CREATE DATABASE for scratch data.");
@@ -253,7 +233,7 @@ Done drop_schemas(Database& database, SqlReader& reader) {
                                  cascades, true));
             continue;
         }
-        DLOG_TRY_ASSIGN(const TopicPtr schema, lock_schema(database, name, is_optional));
+        DLOG_TRY_ASSIGN(const TopicPtr schema, lock_schema(database, name, drop.is_optional));
         if (schema == nullptr) continue;
         DLOG_TRY(drop_listed(database, name, schema->name, cascades, false));
         DLOG_TRY(database.drop(schema));

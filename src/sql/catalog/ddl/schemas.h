@@ -1,21 +1,20 @@
-/// CREATE, ALTER and DROP SCHEMA (docs/guides/sql/schemas.md). Each reader is positioned after
-/// SCHEMA.
+/// CREATE, ALTER and DROP SCHEMA (docs/guides/sql/schemas.md).
 #pragma once
 
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "base/sql_reader.h"
 #include "ddl/database.h"
 #include "ddl/table.h"
 #include "statements/names/names.h"
+#include "statements/parser/definitions.h"
 
 namespace dlog::ddl {
 
-[[nodiscard]] Done create_schema(Database& database, SqlReader& reader);
-[[nodiscard]] Done alter_schema(Database& database, SqlReader& reader);
-[[nodiscard]] Done drop_schemas(Database& database, SqlReader& reader);
+[[nodiscard]] Done create_schema(Database& database, const parser::CreateSchema& statement);
+[[nodiscard]] Done alter_schema(Database& database, const parser::Alter& alter);
+[[nodiscard]] Done drop_schemas(Database& database, const parser::Drop& drop);
 
 /// Drops the objects in the schema or database whose topic is `prefix`, as far as the user may
 /// describe them, but not that topic. Without `cascades`, fails with 2BP01 if there are any.

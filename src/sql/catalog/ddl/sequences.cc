@@ -14,7 +14,6 @@
 #include "ddl/schemas.h"
 #include "ddl/syntax.h"
 #include "schema/names.h"
-#include "schema/sql_parts.h"
 #include "statements/names/names.h"
 
 namespace dlog::ddl {
@@ -27,13 +26,6 @@ namespace {
 Result<Sequence> checked(std::expected<Sequence, std::string> sequence) {
     if (!sequence) return fail(sqlstate::kInvalidParameterValue, std::move(sequence).error());
     return *std::move(sequence);
-}
-
-Result<SequenceOptions> read_options(SqlReader& reader) {
-    SequenceOptions options;
-    if (!schema::read_sequence_options(reader, options)) return syntax_error(reader);
-    DLOG_TRY(expect_end(reader));
-    return options;
 }
 
 /// Returns null if the sequence does not exist and `is_optional` is true.
@@ -77,7 +69,7 @@ Done change_users(Database& database, const std::string& sequence,
     DLOG_TRY_ASSIGN(const auto topics, database.topics());
     for (const contract::TopicPtr& topic : topics) {
         const auto uses = [&](const contract::Field& field) {
-            if (sequence_in(field.default_value) != sequence) return false;
+            if (schema::sequence_in(field.default_value) != sequence) return false;
             // A default does not count as a dependency if its author may not use the sequence.
             const Done checked_use = database.check_default(topic, field);
             return checked_use || checked_use.error().sqlstate != sqlstate::kInsufficientPrivilege;
@@ -122,10 +114,8 @@ Result<SequenceRange> next_range(const std::string& name, const Sequence& sequen
                          .count = static_cast<std::int64_t>(count)};
 }
 
-Done create_sequence(Database& database, SqlReader& reader, bool is_temporary) {
-    const bool is_optional = reader.take({"if", "not", "exists"});
-    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
-    DLOG_TRY_ASSIGN(const SequenceOptions options, read_options(reader));
+Done create_sequence(Database& database, const parser::CreateSequence& statement) {
+    const auto& [name, is_temporary, is_optional, options] = statement;
     DLOG_TRY_ASSIGN(Sequence sequence, checked(schema::make_sequence(options)));
     Done is_free = is_temporary ? Done() : check_free(database, name);
     if (is_temporary && database.temporary_sequence(name) != nullptr)
@@ -140,28 +130,27 @@ Done create_sequence(Database& database, SqlReader& reader, bool is_temporary) {
     return add_topic(database, name, sequence, {.last = sequence.start});
 }
 
-Done alter_sequence(Database& database, SqlReader& reader) {
-    const bool is_optional = reader.take({"if", "exists"});
-    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
+Done alter_sequence(Database& database, const parser::Alter& alter) {
+    const std::string& name = alter.name;
     if (database.temporary_sequence(name) != nullptr)
         return reject("a temporary sequence cannot be changed",
                       "Use setval, or recreate the sequence.");
-    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, find_sequence(database, name, is_optional));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic,
+                    find_sequence(database, name, alter.is_optional));
     if (topic == nullptr) {
         database.notice("sequence " + quoted(name) + " does not exist, skipping");
         return {};
     }
-    if (reader.take({"owner", "to"})) {
-        DLOG_TRY(set_owner(database, topic, reader));
-        return expect_end(reader);
+    if (alter.actions.size() == 1) {
+        if (const auto* const change = alter.first<parser::SetOwner>())
+            return set_owner(database, topic, change->owner);
+        if (const auto* const rename = alter.first<parser::Rename>())
+            return rename_sequence(database, topic, rename->name);
+        if (const auto* const options = alter.first<SequenceOptions>())
+            return change_sequence(database, topic, *options);
     }
-    if (reader.take({"rename", "to"})) {
-        DLOG_TRY_ASSIGN(const std::string to, read_name(reader));
-        DLOG_TRY(expect_end(reader));
-        return rename_sequence(database, topic, to);
-    }
-    DLOG_TRY_ASSIGN(const SequenceOptions options, read_options(reader));
-    return change_sequence(database, topic, options);
+    return fail(sqlstate::kWrongObjectType, quoted(name) + " is not a table",
+                "Use ALTER SEQUENCE.");
 }
 
 Done detach_sequence(Database& database, const contract::TopicPtr& topic, bool cascades,
@@ -182,22 +171,19 @@ Done detach_sequence(Database& database, const contract::TopicPtr& topic, bool c
     return change_users(database, topic->name, detach, skipped);
 }
 
-Done drop_sequences(Database& database, SqlReader& reader) {
-    const bool is_optional = reader.take({"if", "exists"});
-    DLOG_TRY_ASSIGN(const auto names, read_relations(reader));
-    const bool cascades = take_cascade(reader);
-    DLOG_TRY(expect_end(reader));
-    for (const std::string& name : names) {
+Done drop_sequences(Database& database, const parser::Drop& drop) {
+    for (const std::string& name : drop.names) {
         if (database.temporary_sequence(name) != nullptr) {
             DLOG_TRY(database.set_temporary_sequence(name, std::nullopt));
             continue;
         }
-        DLOG_TRY_ASSIGN(const contract::TopicPtr topic, find_sequence(database, name, is_optional));
+        DLOG_TRY_ASSIGN(const contract::TopicPtr topic,
+                        find_sequence(database, name, drop.is_optional));
         if (topic == nullptr) {
             DLOG_TRY(database.skip_drop("sequence " + quoted(name)));
             continue;
         }
-        DLOG_TRY(detach_sequence(database, topic, cascades));
+        DLOG_TRY(detach_sequence(database, topic, drop.cascades));
         DLOG_TRY(database.drop(topic));
     }
     return {};
@@ -271,7 +257,7 @@ Result<std::vector<contract::TopicPtr>> owned_sequences(Database& database,
     // Any user can name any table as a sequence's owner, and that must not block DDL on the table.
     const auto is_foreign = [&](const std::string& name) {
         const auto uses = [&](const contract::Field& field) {
-            return sequence_in(field.default_value) == name;
+            return schema::sequence_in(field.default_value) == name;
         };
         return owner && std::ranges::none_of(owner->fields, uses) && !database.may_alter(name);
     };
@@ -283,18 +269,6 @@ Result<std::vector<contract::TopicPtr>> owned_sequences(Database& database,
                (!column.empty() && sequence->owner_column != column) || is_foreign(topic->name);
     });
     return topics;
-}
-
-std::optional<std::string> sequence_in(std::string_view default_value) {
-    SqlReader reader(default_value);
-    if (reader.take({"pg_catalog"})) reader.take_sign('.');
-    if (!reader.take({"nextval"}) || !reader.take_sign('(')) return std::nullopt;
-    const auto text = schema::take_string(reader);
-    while (reader.take_sign(':') || reader.take({"regclass"}) || reader.take({"text"})) {
-    }
-    if (!text || !reader.take_sign(')') || !reader.is_at_end()) return std::nullopt;
-    SqlReader name(*text);
-    return schema::take_relation(name);
 }
 
 std::string next_value_of(const std::string& sequence) {

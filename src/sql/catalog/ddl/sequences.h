@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "ddl/table.h"
+#include "statements/parser/definitions.h"
 
 namespace dlog::ddl {
 
@@ -21,10 +22,10 @@ struct SequenceRange {
                                                const schema::Sequence& sequence,
                                                SequenceValue value, std::int64_t wanted);
 
-/// Each reader is positioned after the keyword SEQUENCE.
-[[nodiscard]] Done create_sequence(Database& database, SqlReader& reader, bool is_temporary);
-[[nodiscard]] Done alter_sequence(Database& database, SqlReader& reader);
-[[nodiscard]] Done drop_sequences(Database& database, SqlReader& reader);
+[[nodiscard]] Done create_sequence(Database& database, const parser::CreateSequence& statement);
+/// Also runs ALTER TABLE on a sequence.
+[[nodiscard]] Done alter_sequence(Database& database, const parser::Alter& alter);
+[[nodiscard]] Done drop_sequences(Database& database, const parser::Drop& drop);
 
 /// Creates the sequence of a serial or identity column, sets the column's default to use it, and
 /// returns its name.
@@ -47,9 +48,6 @@ struct SequenceRange {
                                                                       const std::string& table,
                                                                       std::string_view column = {});
 
-/// Returns `users_id_seq` for `nextval('public.users_id_seq'::regclass)`, or `nullopt` for other
-/// SQL.
-[[nodiscard]] std::optional<std::string> sequence_in(std::string_view default_value);
 /// Returns the default expression for a sequence, such as `nextval('users_id_seq')`.
 [[nodiscard]] std::string next_value_of(const std::string& sequence);
 /// Makes the table the owner of the sequences. An empty `column` keeps their owning columns.

@@ -20,8 +20,8 @@
 #include "ddl/views.h"
 #include "schema/descriptor_settings.h"
 #include "schema/key_text.h"
-#include "schema/sql_parts.h"
 #include "serde/cdc/table_format.h"
+#include "statements/parser/fragments.h"
 
 namespace dlog::ddl {
 
@@ -78,22 +78,11 @@ bool has_same_key(const Table& one, const Table& other) {
 
 /// SQL stores a copy of a type's definition, by which DROP TYPE and ALTER TYPE find the column.
 Done check_no_user_type(Database& database, std::string_view type) {
-    // A type is first, or follows a field's name. Later words, as in WITH TIME ZONE, are no names.
-    int candidates = 1;
-    for (SqlReader reader(type); !reader.is_at_end(); reader.skip()) {
-        if (reader.peek().is_sign('(') || reader.peek().is_sign(',')) candidates = 3;
-        if (candidates-- <= 0) continue;
-        SqlReader rest = reader;
-        const auto name = schema::take_relation(rest);
-        // A word follows the name of a STRUCT's field, unlike that of a type.
-        const auto is_next = [&](char sign) { return rest.peek().is_sign(sign); };
-        if (!name || !(rest.is_at_end() || rest.peek().is("array") ||
-                       std::ranges::any_of(std::string_view(",)["), is_next)))
-            continue;
+    for (const std::string& name : parser::type_names_in(type)) {
         std::string domain;
-        DLOG_TRY_ASSIGN(const auto found, find_user_type(database, quoted(*name), &domain));
+        DLOG_TRY_ASSIGN(const auto found, find_user_type(database, quoted(name), &domain));
         if (found)
-            return reject("the setting schema cannot name the type " + quoted(*name),
+            return reject("the setting schema cannot name the type " + quoted(name),
                           "Use CREATE TABLE, or ALTER TABLE ... ADD COLUMN.");
     }
     return {};
@@ -101,15 +90,10 @@ Done check_no_user_type(Database& database, std::string_view type) {
 
 /// The engine would ignore a constraint that follows a type's name.
 Done check_type(Database& database, const Field& field) {
-    int depth = 0;
-    for (SqlReader reader(field.type); !reader.is_at_end(); reader.skip()) {
-        const SqlToken& token = reader.peek();
-        depth += static_cast<int>(token.is_sign('(')) - static_cast<int>(token.is_sign(')'));
-        if (depth == 0 && (is_at_constraint(reader) || token.is("references")))
-            return reject(
-                "the setting schema cannot have a constraint, as on column " + quoted(field.name),
-                "Use the setting constraints, or SQL.");
-    }
+    if (parser::has_constraint(field.type))
+        return reject(
+            "the setting schema cannot have a constraint, as on column " + quoted(field.name),
+            "Use the setting constraints, or SQL.");
     DLOG_TRY(check_no_user_type(database, field.type));
     DLOG_TRY(database.type_name(engine_type(field.type)));
     return {};

@@ -1,24 +1,26 @@
-/// Table statements. Each reader is positioned after the keyword TABLE, STREAM or TRUNCATE. `text`
-/// is the whole statement, which the engine runs directly for a temporary table.
+/// Table statements.
 #pragma once
 
+#include <span>
 #include <string>
 
 #include "ddl/table.h"
+#include "statements/parser/definitions.h"
 
 namespace dlog::ddl {
 
-[[nodiscard]] Done create_table(Database& database, SqlReader& reader);
-/// Like `create_table`, with the setting `kind=stream`.
-[[nodiscard]] Done create_stream(Database& database, SqlReader& reader);
-[[nodiscard]] Done create_temporary_table(Database& database, SqlReader& reader);
-[[nodiscard]] Done alter_table(Database& database, SqlReader& reader, const std::string& text);
-[[nodiscard]] Done drop_tables(Database& database, SqlReader& reader);
-[[nodiscard]] Done undrop_table(Database& database, SqlReader& reader);
-[[nodiscard]] Done truncate_tables(Database& database, SqlReader& reader);
+[[nodiscard]] Done create_table(Database& database, const parser::CreateTable& statement);
+/// For a temporary table, the engine runs `text`, the whole statement, directly.
+[[nodiscard]] Done alter_table(Database& database, const parser::Alter& alter,
+                               const std::string& text);
+[[nodiscard]] Done drop_tables(Database& database, const parser::Drop& drop);
+/// DROP EXTERNAL TABLE and DROP EXTERNAL LOCATION.
+[[nodiscard]] Done drop_external(Database& database, const parser::Drop& drop);
+[[nodiscard]] Done undrop_table(Database& database, const parser::Undrop& undrop);
+[[nodiscard]] Done truncate_tables(Database& database, const parser::Truncate& truncate);
 
-/// Parses `(partitions = 3, "retention.ms" = 7 * 86400000)`. Ignores PostgreSQL's storage
-/// parameters.
-[[nodiscard]] Result<Settings> read_settings(Database& database, SqlReader& reader);
+/// Evaluates the expressions of a WITH clause. The last value of a name holds.
+[[nodiscard]] Result<Settings> evaluate_settings(Database& database,
+                                                 std::span<const parser::Setting> written);
 
 }  // namespace dlog::ddl

@@ -28,7 +28,6 @@
 #include "ddl/tables.h"
 #include "ddl/user_types.h"
 #include "ddl/views.h"
-#include "schema/sql_parts.h"
 
 namespace dlog::ddl {
 
@@ -72,19 +71,6 @@ Result<std::optional<Survivor>> find_survivor(Database& database, const std::str
     return Survivor{.then = *then, .now = *now};
 }
 
-/// Returns the names in all calls of `nextval` with a literal.
-std::vector<std::string> sequences_named_in(std::string_view sql) {
-    std::vector<std::string> names;
-    for (SqlReader reader(sql); !reader.is_at_end(); reader.skip()) {
-        SqlReader call = reader;
-        if (!call.take({"nextval"}) || !call.take_sign('(')) continue;
-        const std::string text = schema::take_string(call).value_or("");
-        SqlReader argument(text);
-        if (auto name = schema::take_relation(argument)) names.push_back(*std::move(name));
-    }
-    return names;
-}
-
 /// Returns `name`, or if that is in `taken`, a free name for a part of the table.
 Result<std::string> unused_name(Database& database, const Table& table, const std::string& name,
                                 const std::set<std::string>& taken) {
@@ -119,13 +105,13 @@ Result<RestoredNames> restore_sequences(Database& database, const Table& table,
 Done restore_default(Database& database, Table& table, contract::Field& field,
                      const contract::Topic& old, const RestoredNames& restored) {
     Constraint* const identity = find_identity(table, field.name);
-    if (const auto own = restored.find(sequence_in(field.default_value).value_or(""));
+    if (const auto own = restored.find(schema::sequence_in(field.default_value).value_or(""));
         own != restored.end()) {
         if (own->second != own->first) field.default_value = next_value_of(own->second);
         if (identity != nullptr) identity->name = own->second;
         return {};
     }
-    for (const std::string& name : sequences_named_in(field.default_value)) {
+    for (const std::string& name : schema::sequences_named_in(field.default_value)) {
         DLOG_TRY_ASSIGN(const auto sequence, find_survivor(database, name, old));
         if (sequence && equal_ignoring_case(sequence->now->name, name)) continue;
         database.notice("the default of column " + quoted(field.name) +
@@ -196,13 +182,9 @@ Done restore_foreign_keys(Database& database, Table& table, const contract::Topi
 
 }  // namespace
 
-Done undrop_table(Database& database, SqlReader& reader) {
-    DLOG_TRY_ASSIGN(const std::string old_name, read_relation(reader));
-    std::string name;
-    if (reader.take({"as"})) {
-        DLOG_TRY_ASSIGN(name, read_relation(reader));
-    }
-    DLOG_TRY(expect_end(reader));
+Done undrop_table(Database& database, const parser::Undrop& undrop) {
+    const std::string& old_name = undrop.name;
+    std::string name = undrop.new_name;
     DLOG_TRY_ASSIGN(const auto dropped, database.dropped_topics());
     const TopicPtr old = last_dropped(dropped, old_name);
     if (!old)

@@ -7,6 +7,7 @@
 #include "base/ascii.h"
 #include "base/quotes.h"
 #include "base/result.h"
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
 #include "ddl/columns.h"
@@ -18,9 +19,9 @@
 #include "ddl/table.h"
 #include "ddl/views.h"
 #include "schema/object.h"
-#include "schema/sql_parts.h"
 #include "schema/user_types.h"
 #include "statements/names/binding.h"
+#include "statements/parser/fragments.h"
 #include "statements/routines/routine.h"
 
 namespace dlog::ddl {
@@ -28,9 +29,6 @@ namespace dlog::ddl {
 using schema::UserType;
 
 namespace {
-
-/// PostgreSQL's NAMEDATALEN - 1.
-constexpr std::size_t kLabelBytesMax = 63;
 
 struct StoredType {
     contract::TopicPtr topic;
@@ -54,8 +52,7 @@ Failure missing_type(Database& database, const std::string& name) {
     return fail(sqlstate::kUndefinedObject, "type " + quoted(name) + " does not exist");
 }
 
-Result<StoredType> read_stored_type(Database& database, SqlReader& reader) {
-    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
+Result<StoredType> load_type(Database& database, const std::string& name) {
     DLOG_TRY_ASSIGN(auto stored, find_stored_type(database, name));
     if (!stored) return missing_type(database, name);
     return *std::move(stored);
@@ -102,28 +99,19 @@ Done save_type(Database& database, const contract::TopicPtr& topic, const UserTy
 
 // ---- Parts of a definition
 
-Result<std::string> read_label(SqlReader& reader) {
-    auto label = schema::take_string(reader);
-    if (!label) return syntax_error(reader);
-    if (label->size() <= kLabelBytesMax) return *std::move(label);
-    return fail(sqlstate::kInvalidName, "invalid enum label: it is longer than 63 bytes");
-}
-
 Failure duplicate_label(const std::string& label) {
     return fail(sqlstate::kDuplicateObject, "enum label " + quoted(label) + " already exists");
 }
 
-/// Reads the rest of ADD VALUE.
-Done add_label(Database& database, SqlReader& reader, std::vector<std::string>& labels) {
-    const bool is_optional = reader.take({"if", "not", "exists"});
-    DLOG_TRY_ASSIGN(const std::string label, read_label(reader));
+Done add_label(Database& database, const parser::AddLabel& added,
+               std::vector<std::string>& labels) {
+    const auto& [is_optional, label, neighbor, is_after] = added;
     auto place = labels.end();
-    if (const bool is_after = reader.take({"after"}); is_after || reader.take({"before"})) {
-        DLOG_TRY_ASSIGN(const std::string neighbor, read_label(reader));
-        place = std::ranges::find(labels, neighbor);
+    if (neighbor) {
+        place = std::ranges::find(labels, *neighbor);
         if (place == labels.end())
             return fail(sqlstate::kInvalidParameterValue,
-                        quoted(neighbor) + " is not an existing enum label");
+                        quoted(*neighbor) + " is not an existing enum label");
         if (is_after) ++place;
     }
     if (std::ranges::count(labels, label) == 0)
@@ -146,60 +134,44 @@ Done set_domain_default(Database& database, UserType& domain, std::string_view s
     return {};
 }
 
-/// Reads `[CONSTRAINT name] { NOT NULL | NULL | CHECK (condition) }`.
-Done add_domain_constraint(SqlReader& reader, UserType& domain) {
+Done add_domain_constraint(const parser::DomainConstraint& constraint, UserType& domain) {
+    if (constraint.condition.empty()) {
+        domain.is_required = true;
+        return {};
+    }
     const auto is_taken = [&](const std::string& name) {
         return std::ranges::count(domain.checks, name, &schema::DomainCheck::name) > 0;
     };
-    std::string name =
-        choose_name(domain.name.substr(domain.name.rfind('.') + 1), {}, "check", is_taken);
-    if (reader.take({"constraint"})) {
-        DLOG_TRY_ASSIGN(name, read_name(reader));
-    }
-    if (const bool is_required = reader.take({"not", "null"});
-        is_required || reader.take({"null"})) {
-        domain.is_required = domain.is_required || is_required;
-        return {};
-    }
-    const auto condition = reader.take({"check"}) ? schema::take_bracketed(reader) : std::nullopt;
-    if (!condition || condition->empty()) return syntax_error(reader);
+    std::string name = constraint.name;
+    if (name.empty())
+        name = choose_name(domain.name.substr(domain.name.rfind('.') + 1), {}, "check", is_taken);
     if (is_taken(name))
         return fail(sqlstate::kDuplicateObject, "constraint " + quoted(name) + " for domain " +
                                                     quoted(domain.name) + " already exists");
-    domain.checks.push_back({std::move(name), std::string(*condition)});
+    domain.checks.push_back({std::move(name), constraint.condition});
     return {};
 }
 
-Done alter_domain(Database& database, SqlReader& reader, UserType& domain) {
-    if (reader.take({"set", "not", "null"})) {
-        domain.is_required = true;
-    } else if (reader.take({"drop", "not", "null"})) {
-        domain.is_required = false;
-    } else if (reader.take({"set", "default"})) {
-        const std::string_view sql = schema::take_until(reader);
-        return sql.empty() ? syntax_error(reader) : set_domain_default(database, domain, sql);
-    } else if (reader.take({"drop", "default"})) {
-        domain.default_value.clear();
-    } else if (reader.take({"add"})) {
-        DLOG_TRY(add_domain_constraint(reader, domain));
-        // Reads would turn the values that violate the constraint into NULL.
-        if (reader.take({"not", "valid"}))
-            database.notice("NOT VALID is ignored: the existing values are checked");
-    } else if (const bool drops = reader.take({"drop", "constraint"});
-               drops || reader.take({"validate", "constraint"})) {
-        const bool is_optional = reader.take({"if", "exists"});
-        DLOG_TRY_ASSIGN(const std::string name, read_name(reader));
-        take_cascade(reader);
-        const auto check = std::ranges::find(domain.checks, name, &schema::DomainCheck::name);
-        if (check != domain.checks.end() && drops)
-            domain.checks.erase(check);
-        else if (check == domain.checks.end() && !is_optional)
-            return fail(sqlstate::kUndefinedObject, "constraint " + quoted(name) + " of domain " +
-                                                        quoted(domain.name) + " does not exist");
-    } else {
-        return reject("unsupported ALTER DOMAIN action: " + upper_ascii(reader.peek().value()),
-                      "It can change the default, NOT NULL, the constraints, name and owner.");
+Done alter_domain(Database& database, const parser::Alter& alter, UserType& domain) {
+    if (const auto* const change = alter.first<parser::SetNotNull>()) {
+        domain.is_required = change->is_required;
+        return {};
     }
+    if (const auto* const change = alter.first<parser::SetDefault>())
+        return set_domain_default(database, domain, change->value);
+    if (const auto* const added = alter.first<parser::DomainConstraint>()) {
+        // Reads would turn the values that violate the constraint into NULL.
+        if (!added->is_valid)
+            database.notice("NOT VALID is ignored: the existing values are checked");
+        return add_domain_constraint(*added, domain);
+    }
+    const auto* const drop = alter.first<parser::DropConstraint>();
+    const std::string& name = drop ? drop->name : alter.first<parser::ValidateConstraint>()->name;
+    const auto check = std::ranges::find(domain.checks, name, &schema::DomainCheck::name);
+    if (check == domain.checks.end() && !(drop && drop->is_optional))
+        return fail(sqlstate::kUndefinedObject, "constraint " + quoted(name) + " of domain " +
+                                                    quoted(domain.name) + " does not exist");
+    if (check != domain.checks.end() && drop) domain.checks.erase(check);
     return {};
 }
 
@@ -230,34 +202,39 @@ bool routine_names_type(const routines::Routine& routine, const UserType& type) 
 
 struct Dependent {
     std::string description;
-    std::string removal;  ///< the statement that drops it
+    std::optional<parser::Definition> removal;  ///< the statement that drops it
     /// It has a copy of the definition, instead of only the type's name.
     bool has_copy = false;
     /// Set instead of `removal` for a function, unless it has overloads that must remain.
     contract::TopicPtr function = nullptr;
 };
 
+parser::Drop drop_if_exists(parser::ObjectKind kind, std::string name, bool cascades) {
+    return {.kind = kind, .is_optional = true, .names = {std::move(name)}, .cascades = cascades};
+}
+
 void add_table_dependents(const Table& table, const UserType& type, std::vector<Dependent>& all) {
-    const std::string alter = "ALTER TABLE IF EXISTS " + quoted(table.name);
+    const auto alter = [&](parser::Action action) {
+        return parser::Alter{
+            .is_optional = true, .name = table.name, .actions = {std::move(action)}};
+    };
     const std::string of_table = " of table " + quoted(table.name);
     for (const schema::Constraint& rule : table.constraints) {
         const auto names_it = [&](const std::string& sql) { return names_type(sql, type); };
         if (!names_it(rule.condition) && std::ranges::none_of(rule.keys, names_it)) continue;
         all.push_back({"constraint or index " + quoted(rule.name) + of_table,
-                       rule.kind == schema::ConstraintKind::kIndex
-                           ? "DROP INDEX IF EXISTS " +
-                                 quoted(table.name.substr(0, table.name.rfind('.') + 1) + rule.name)
-                           : alter + " DROP CONSTRAINT IF EXISTS " + quoted(rule.name)});
+                       alter(parser::DropConstraint{true, rule.name})});
+        if (rule.kind == schema::ConstraintKind::kIndex)
+            all.back().removal =
+                drop_if_exists(parser::ObjectKind::kIndex,
+                               table.name.substr(0, table.name.rfind('.') + 1) + rule.name, false);
     }
     for (const contract::Field& field : table.fields) {
         const std::string column = "column " + quoted(field.name) + of_table;
         if (names_type(field.default_value, type))
-            all.push_back({"the default of " + column,
-                           alter + " ALTER COLUMN " + quoted(field.name) + " DROP DEFAULT"});
+            all.push_back({"the default of " + column, alter(parser::SetDefault{field.name})});
         if (is_of_type(field, type))
-            all.push_back({column,
-                           alter + " DROP COLUMN IF EXISTS " + quoted(field.name) + " CASCADE",
-                           true});
+            all.push_back({column, alter(parser::DropColumn{true, field.name, true}), true});
     }
 }
 
@@ -268,15 +245,16 @@ Result<std::vector<Dependent>> dependents_of(Database& database, const UserType&
     std::vector<Dependent> in_tables;
     for (const contract::TopicPtr& topic : topics) {
         if (!topic->may_depend_on(type.name)) continue;
-        const auto add = [&](const std::string& kind, std::string_view name, bool has_copy) {
-            all.push_back({kind + ' ' + quoted(name),
-                           "DROP " + kind + " IF EXISTS " + quoted(name) + " CASCADE", has_copy});
+        using enum parser::ObjectKind;
+        const auto add = [&](const char* noun, parser::ObjectKind kind, bool has_copy = false) {
+            all.push_back({noun + (' ' + quoted(topic->name)),
+                           drop_if_exists(kind, topic->name, true), has_copy});
         };
         const auto has_it = [&](const contract::Field& field) { return is_of_type(field, type); };
         std::string_view name = topic->name;
         if (const auto other = schema::parse_user_type(topic->name, topic->object)) {
-            if (has_it({.name = {}, .type = other->base})) add("domain", name, true);
-            if (names_type(other->default_value, type)) add("domain", name, false);
+            if (has_it({.name = {}, .type = other->base})) add("domain", kType, true);
+            if (names_type(other->default_value, type)) add("domain", kType);
         } else if (topic->object_kind() == "function" && name.ends_with(names::kFunctionEnding)) {
             name.remove_suffix(names::kFunctionEnding.size());
             const auto overloads = routines::parse_overloads(topic->object_definition())
@@ -284,14 +262,14 @@ Result<std::vector<Dependent>> dependents_of(Database& database, const UserType&
             const auto count = std::ranges::count_if(
                 overloads, [&](const auto& one) { return routine_names_type(one, type); });
             if (count > 0)
-                all.push_back({"function " + quoted(name), "", false,
+                all.push_back({"function " + quoted(name), std::nullopt, false,
                                count == std::ssize(overloads) ? topic : nullptr});
         } else if (topic->is_live()) {
             if (names_type(topic->live.query, type) || std::ranges::any_of(topic->fields, has_it))
-                add(topic->is_materialized() ? "materialized view" : "continuous query", name,
-                    false);
+                add(topic->is_materialized() ? "materialized view" : "continuous query",
+                    topic->is_materialized() ? kMaterializedView : kContinuousQuery);
         } else if (names_type(topic->view, type)) {
-            add("view", name, false);
+            add("view", kView);
         } else {
             add_table_dependents(table_of(topic), type, in_tables);
         }
@@ -340,9 +318,7 @@ Done update_copies(Database& database, const std::string& old_name, const UserTy
     return {};
 }
 
-Done rename_type(Database& database, SqlReader& reader, StoredType stored) {
-    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
-    DLOG_TRY(expect_end(reader));
+Done rename_type(Database& database, StoredType stored, const std::string& name) {
     DLOG_TRY(check_type_name_free(database, name));
     DLOG_TRY_ASSIGN(const auto dependents, dependents_of(database, stored.type));
     for (const Dependent& dependent : dependents)
@@ -357,98 +333,60 @@ Done rename_type(Database& database, SqlReader& reader, StoredType stored) {
 
 }  // namespace
 
-Done create_enum(Database& database, SqlReader& reader) {
-    const bool is_optional = reader.take({"if", "not", "exists"});
-    UserType type;
-    DLOG_TRY_ASSIGN(type.name, read_relation(reader));
-    if (!reader.take({"as", "enum"}))
-        return reject("CREATE TYPE supports only AS ENUM",
-                      "For a composite type, use jsonb or STRUCT(name type, ...).");
-    if (!reader.take_sign('(')) return syntax_error(reader);
+Done create_enum(Database& database, const parser::CreateEnum& statement) {
+    UserType type{statement.name};
+    type.labels = statement.labels;
     std::set<std::string> seen;
-    while (!reader.take_sign(')')) {
-        if (!seen.empty() && !reader.take_sign(',')) return syntax_error(reader);
-        DLOG_TRY_ASSIGN(type.labels.emplace_back(), read_label(reader));
-        if (!seen.insert(type.labels.back()).second) return duplicate_label(type.labels.back());
-    }
-    DLOG_TRY(expect_end(reader));
+    for (const std::string& label : type.labels)
+        if (!seen.insert(label).second) return duplicate_label(label);
     DLOG_TRY_ASSIGN(const contract::TopicPtr existing, database.find(type.name));
-    return is_optional && existing ? Done() : create_type(database, type);
+    return statement.is_optional && existing ? Done() : create_type(database, type);
 }
 
-std::optional<std::string> guarded_create_type(std::string_view statement) {
-    SqlReader outer(statement);
-    const auto body = outer.take({"do"}) ? schema::take_string(outer) : std::nullopt;
-    if (!body || !expect_end(outer)) return std::nullopt;
-    SqlReader block(*body);
-    if (!block.take({"begin", "create", "type"})) return std::nullopt;
-    const std::string definition(schema::take_until(block));
-    const bool is_guarded = block.take_sign(';') &&
-                            block.take({"exception", "when", "duplicate_object", "then", "null"}) &&
-                            block.take_sign(';') && block.take({"end"}) && expect_end(block);
-    return is_guarded ? std::optional("CREATE TYPE IF NOT EXISTS " + definition) : std::nullopt;
-}
-
-Done create_domain(Database& database, SqlReader& reader) {
-    UserType domain;
-    DLOG_TRY_ASSIGN(domain.name, read_relation(reader));
-    reader.take({"as"});
-    DLOG_TRY_ASSIGN(domain.base, read_type(database, reader));
+Done create_domain(Database& database, const parser::CreateDomain& statement) {
+    UserType domain{statement.name};
+    DLOG_TRY_ASSIGN(domain.base, declared_type(database, statement.base));
     // The base type is parsed again for each column, and in a statement FLOAT has eight bytes.
     if (domain.base.starts_with("FLOAT")) domain.base.replace(0, 5, "REAL");
-    while (reader.peek().kind == SqlToken::Kind::kWord) {
-        if (!reader.take({"default"})) {
-            DLOG_TRY(add_domain_constraint(reader, domain));
-            continue;
-        }
-        const std::string_view sql = schema::take_until(reader, ends_default);
-        DLOG_TRY(sql.empty() ? syntax_error(reader) : set_domain_default(database, domain, sql));
-    }
-    DLOG_TRY(expect_end(reader));
+    DLOG_TRY(set_domain_default(database, domain, statement.default_value));
+    for (const parser::DomainConstraint& constraint : statement.constraints)
+        DLOG_TRY(add_domain_constraint(constraint, domain));
     return create_type(database, domain);
 }
 
-Done alter_type(Database& database, SqlReader& reader) {
-    DLOG_TRY_ASSIGN(StoredType stored, read_stored_type(database, reader));
+Done alter_type(Database& database, const parser::Alter& alter) {
+    DLOG_TRY_ASSIGN(StoredType stored, load_type(database, alter.name));
     UserType& type = stored.type;
-    if (reader.take({"rename", "to"})) return rename_type(database, reader, stored);
-    if (reader.take({"owner", "to"})) {
-        DLOG_TRY(set_owner(database, stored.topic, reader));
-        return expect_end(reader);
-    }
-    if (type.is_enum() && reader.take({"rename", "value"}))
-        return reject("RENAME VALUE is not supported: records hold the label as text",
-                      "Use ADD VALUE, and UPDATE the rows.");
-    if (type.is_enum() && !reader.take({"add", "value"}))
-        return reject("unsupported ALTER TYPE action: " + upper_ascii(reader.peek().value()),
-                      "It supports ADD VALUE, RENAME TO and OWNER TO.");
-    DLOG_TRY(type.is_enum() ? add_label(database, reader, type.labels)
-                            : alter_domain(database, reader, type));
-    DLOG_TRY(expect_end(reader));
+    if (const auto* const rename = alter.first<parser::Rename>())
+        return rename_type(database, stored, rename->name);
+    if (const auto* const change = alter.first<parser::SetOwner>())
+        return set_owner(database, stored.topic, change->owner);
+    const auto* const label = alter.first<parser::AddLabel>();
+    if (type.is_enum() != (label != nullptr))
+        return fail(sqlstate::kWrongObjectType,
+                    quoted(type.name) + (label ? " is not an enum" : " is not a domain"));
+    DLOG_TRY(label ? add_label(database, *label, type.labels)
+                   : alter_domain(database, alter, type));
     DLOG_TRY(save_type(database, stored.topic, type));
     DLOG_TRY(check_conditions(database, type));
     return update_copies(database, type.name, type);
 }
 
-Done drop_types(Database& database, SqlReader& reader) {
-    const bool is_optional = reader.take({"if", "exists"});
-    DLOG_TRY_ASSIGN(const auto all, read_relations(reader));
-    const bool cascades = take_cascade(reader);
-    DLOG_TRY(expect_end(reader));
-    for (const std::string& name : all) {
+Done drop_types(Database& database, const parser::Drop& drop) {
+    for (const std::string& name : drop.names) {
         DLOG_TRY_ASSIGN(const auto stored, find_stored_type(database, name));
         if (!stored) {
             // Temporary types belong to the engine.
             if (database.type_name(quoted(name)))
                 DLOG_TRY(database.ask("DROP TYPE " + quoted(name)));
-            else if (is_optional)
+            else if (drop.is_optional)
                 DLOG_TRY(database.skip_drop("type " + quoted(name)));
             else
                 return missing_type(database, name);
             continue;
         }
         DLOG_TRY_ASSIGN(const auto dependents, dependents_of(database, stored->type));
-        if (!dependents.empty() && !cascades)
+        if (!dependents.empty() && !drop.cascades)
             return fail(sqlstate::kDependentObjectsStillExist,
                         "cannot drop type " + quoted(name) + " because " +
                             dependents[0].description + " depends on it",
@@ -457,24 +395,20 @@ Done drop_types(Database& database, SqlReader& reader) {
         DLOG_TRY(database.purge(stored->topic));
         for (const Dependent& dependent : dependents) {
             database.notice("drop cascades to " + dependent.description);
-            if (dependent.removal.empty() && !dependent.function)
+            if (!dependent.removal && !dependent.function)
                 return reject("CASCADE cannot drop one overload of " + dependent.description,
                               "Use DROP FUNCTION first.");
             DLOG_TRY(dependent.function ? drop_member(database, dependent.function)
-                                        : run(database, dependent.removal));
+                                        : run(database, dependent.removal.value()));
         }
     }
     return {};
 }
 
-Done comment_on_type(Database& database, SqlReader& reader) {
-    DLOG_TRY_ASSIGN(const StoredType stored, read_stored_type(database, reader));
-    if (!reader.take({"is"})) return syntax_error(reader);
-    const auto text = reader.take({"null"}) ? "" : schema::take_string(reader);
-    if (!text) return syntax_error(reader);
-    DLOG_TRY(expect_end(reader));
+Done comment_on_type(Database& database, const parser::Comment& comment) {
+    DLOG_TRY_ASSIGN(const StoredType stored, load_type(database, comment.name));
     Table holder = table_of(stored.topic);
-    holder.set_comment("table", "", *text);
+    holder.set_comment("table", "", comment.text);
     return database.alter(
         stored.topic,
         {.settings = {{std::string(schema::kCommentsSetting), comments_text(holder.comments)}}});
@@ -482,21 +416,15 @@ Done comment_on_type(Database& database, SqlReader& reader) {
 
 Result<std::optional<std::string>> find_user_type(Database& database, std::string_view written,
                                                   std::string* domain) {
-    SqlReader reader(written);
-    const auto name = schema::take_relation(reader);
-    std::string brackets = reader.take({"array"}) && reader.is_at_end() ? "[]" : "";
-    while (reader.take_sign('[')) {
-        (void)schema::take_integer(reader);
-        if (!reader.take_sign(']')) return std::nullopt;
-        brackets += "[]";
-    }
-    if (!name || !reader.is_at_end()) return std::nullopt;
-    DLOG_TRY_ASSIGN(const auto stored, find_stored_type(database, *name));
+    const auto type = parser::parse_type_name(written);
+    if (!type || !type->may_be_stored()) return std::nullopt;
+    const std::string brackets = type->brackets();
+    DLOG_TRY_ASSIGN(const auto stored, find_stored_type(database, type->name));
     if (!stored) return std::nullopt;
     if (stored->type.is_enum()) return schema::enum_text(stored->type) + brackets;
     if (domain == nullptr)
         return reject(
-            "the domain " + quoted(*name) + " can be used only in stored tables and casts",
+            "the domain " + quoted(type->name) + " can be used only in stored tables and casts",
             "Use its base type here.");
     // The base type is untrusted, and must not add clauses to the table's schema.
     DLOG_TRY_ASSIGN(const std::string base, declared_type(database, stored->type.base));
@@ -513,14 +441,8 @@ std::string effective_default(const contract::Field& field, std::string_view sql
             !mentions(domain->default_value, "nextval");
         return inherits ? domain->default_value : "";
     }
-    SqlReader reader(sql);
-    const SqlToken literal = reader.peek();
-    reader.skip();
     const auto own = domain ? domain : schema::enum_of(field.type);
-    const bool is_cast = own && literal.kind == SqlToken::Kind::kString && reader.take_sign(':') &&
-                         reader.take_sign(':') && schema::take_relation(reader) == own->name;
-    while (reader.take_sign('[')) reader.take_sign(']');
-    return std::string(is_cast && reader.is_at_end() ? literal.text : sql);
+    return std::string(own ? parser::without_cast_to(sql, own->name) : sql);
 }
 
 Done set_domain(Database& database, Table& table, const std::string& column,

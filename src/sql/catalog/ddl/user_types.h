@@ -1,4 +1,4 @@
-/// CREATE, ALTER and DROP of enums and domains. Each reader is positioned after TYPE or DOMAIN.
+/// CREATE, ALTER and DROP of enums and domains.
 /// Columns hold copies of their type's definition, which ALTER updates in the same transaction.
 #pragma once
 
@@ -6,24 +6,20 @@
 #include <string>
 #include <string_view>
 
-#include "base/sql_reader.h"
 #include "ddl/database.h"
 #include "ddl/table.h"
+#include "statements/parser/definitions.h"
 
 namespace dlog::ddl {
 
 /// `dlog_domain(value, 'name', dimensions)` casts a value to a domain, or to an array of it.
 inline constexpr std::string_view kDomainFunction = "dlog_domain";
 
-[[nodiscard]] Done create_enum(Database& database, SqlReader& reader);
-[[nodiscard]] Done create_domain(Database& database, SqlReader& reader);
-[[nodiscard]] Done alter_type(Database& database, SqlReader& reader);
-[[nodiscard]] Done drop_types(Database& database, SqlReader& reader);
-[[nodiscard]] Done comment_on_type(Database& database, SqlReader& reader);
-
-/// ORMs write `DO 'BEGIN CREATE TYPE ...; EXCEPTION WHEN duplicate_object THEN NULL; END'`. Returns
-/// that as CREATE TYPE IF NOT EXISTS, and nothing for any other statement.
-[[nodiscard]] std::optional<std::string> guarded_create_type(std::string_view statement);
+[[nodiscard]] Done create_enum(Database& database, const parser::CreateEnum& statement);
+[[nodiscard]] Done create_domain(Database& database, const parser::CreateDomain& statement);
+[[nodiscard]] Done alter_type(Database& database, const parser::Alter& alter);
+[[nodiscard]] Done drop_types(Database& database, const parser::Drop& drop);
+[[nodiscard]] Done comment_on_type(Database& database, const parser::Comment& comment);
 
 /// If `written` names an enum, a domain or an array of one, returns its column type and sets
 /// `domain` to its `Field::domain`. Fails with 0A000 for a domain if `domain` is null.

@@ -20,31 +20,35 @@
 #include "schema/foreign_sql.h"
 #include "schema/live.h"
 #include "schema/sql_parts.h"
+#include "statements/names/binding.h"
+#include "statements/parser/fragments.h"
 
 namespace dlog::ddl {
 
 namespace {
 
-constexpr std::array<std::string_view, 3> kKindNames = {"view", "materialized view",
-                                                        "continuous query"};
-constexpr std::array<std::string_view, 3> kDrops = {"DROP VIEW", "DROP MATERIALIZED VIEW",
-                                                    "DROP CONTINUOUS QUERY"};
+using parser::ObjectKind;
 
-std::string name_of(ViewKind kind) {
-    return std::string(kKindNames.at(std::to_underlying(kind)));
+std::string name_of(ObjectKind kind) {
+    if (kind == ObjectKind::kMaterializedView) return "materialized view";
+    if (kind == ObjectKind::kContinuousQuery) return "continuous query";
+    return kind == ObjectKind::kView ? "view" : "table";
 }
 
-std::optional<ViewKind> view_kind_of(const contract::Topic& topic) {
-    if (topic.is_live())
-        return topic.is_materialized() ? ViewKind::kMaterialized : ViewKind::kContinuous;
-    return topic.view.empty() ? std::nullopt : std::optional(ViewKind::kStored);
+/// Returns `kTable` for anything but a view.
+ObjectKind view_kind_of(const contract::Topic& topic) {
+    using enum ObjectKind;
+    if (topic.is_live()) return topic.is_materialized() ? kMaterializedView : kContinuousQuery;
+    return topic.view.empty() ? kTable : kView;
 }
 
-Failure is_no(const contract::Topic& topic, ViewKind wanted) {
-    const auto kind = view_kind_of(topic);
-    return fail(
-        sqlstate::kWrongObjectType, quoted(topic.name) + " is not a " + name_of(wanted),
-        std::string(kind ? kDrops.at(std::to_underlying(*kind)) : "DROP TABLE") + " removes it.");
+std::string drop_hint(const contract::Topic& topic) {
+    return "DROP " + upper_ascii(name_of(view_kind_of(topic))) + " removes it.";
+}
+
+Failure is_no(const contract::Topic& topic, ObjectKind wanted) {
+    return fail(sqlstate::kWrongObjectType, quoted(topic.name) + " is not a " + name_of(wanted),
+                drop_hint(topic));
 }
 
 bool reads(Database& database, const contract::Topic& view, const std::string& table,
@@ -62,37 +66,22 @@ bool resolves_to_column(Database& database, const contract::Topic& view, const s
 
 /// In other sessions, the name of a temporary table would resolve to a different table or none.
 Done check_no_temporary(Database& database, std::string_view query) {
-    for (SqlReader reader(query); !reader.is_at_end();) {
-        if (!reader.take({"from"}) && !reader.take({"join"})) {
-            reader.skip();
-            continue;
-        }
-        SqlReader ahead = reader;
-        const auto name = schema::take_identifier(ahead);
-        if (name && database.is_temporary(*name))
-            return reject("a stored view cannot read the temporary table " + quoted(*name),
-                          "CREATE TEMP VIEW makes a view for this session.");
-    }
+    for (const names::Reference& table : names::find_references(query))
+        if (table.kind == names::Kind::kRelation &&
+            table.form <= names::Reference::Form::kInserted &&
+            (table.parts.size() == 1 || names::has_temporary_schema(table.parts)) &&
+            database.is_temporary(table.parts.back()))
+            return reject(
+                "a stored view cannot read the temporary table " + quoted(table.parts.back()),
+                "CREATE TEMP VIEW makes a view for this session.");
     return {};
 }
 
-Done check_query(Database& database, const SqlReader& reader, const std::string& query) {
-    const SqlToken& first = reader.peek();
-    const bool is_query = first.is("select") || first.is("with") || first.is("values") ||
-                          first.is("from") || first.is("table") || first.is_sign('(');
-    if (!is_query) return syntax_error(reader);
+Done check_query(Database& database, const std::string& query) {
     // Checks only the syntax. If the `view` setting were not a SELECT, the topic's own records
     // would be returned instead.
     DLOG_TRY(database.ask("WITH unused AS (" + query + ") SELECT 1"));
     return check_no_temporary(database, query);
-}
-
-/// Parses an optional column list `(a, b)`. Returns an empty string if there is none.
-Result<std::string> read_view_columns(SqlReader& reader) {
-    if (!reader.peek().is_sign('(')) return std::string();
-    const auto names = schema::take_identifiers(reader);
-    if (!names) return syntax_error(reader);
-    return schema::identifiers_text(*names);
 }
 
 std::string with_view_columns(std::string_view query, const std::string& columns) {
@@ -122,12 +111,9 @@ Done name_computed_columns(Database& database, const std::string& name) {
     return record_columns(database, name);
 }
 
-Done rename_view_column(Database& database, const contract::TopicPtr& view, SqlReader& reader) {
-    reader.take({"column"});
-    DLOG_TRY_ASSIGN(const std::string from, read_name(reader));
-    if (!reader.take({"to"})) return syntax_error(reader);
-    DLOG_TRY_ASSIGN(const std::string to, read_name(reader));
-    DLOG_TRY(expect_end(reader));
+Done rename_view_column(Database& database, const contract::TopicPtr& view,
+                        const parser::RenameColumn& rename) {
+    const auto& [from, to] = rename;
     DLOG_TRY_ASSIGN(const auto before, columns_of_relation(database, view->name));
     if (std::ranges::count(before, from) == 0)
         return fail(sqlstate::kUndefinedColumn, "column " + quoted(from) + " does not exist");
@@ -195,34 +181,20 @@ Done rename_materialized_view(Database& database, const contract::TopicPtr& view
 
 }  // namespace
 
-std::string_view rest_of(SqlReader reader) {
-    const char* const begin = reader.peek().text.data();
-    const char* end = begin;
-    for (; !reader.is_at_end(); reader.skip())
-        if (const std::string_view token = reader.peek().text; !reader.peek().is_sign(';'))
-            end = token.data() + token.size();
-    return {begin, end};
-}
-
-Done create_view(Database& database, SqlReader& reader, bool replaces) {
-    const bool is_optional = reader.take({"if", "not", "exists"});
-    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
-    DLOG_TRY_ASSIGN(const std::string columns, read_view_columns(reader));
-    if (reader.peek().is("with"))
-        return reject("view options are not supported",
-                      "A view runs with the privileges of the querying user.");
-    if (!reader.take({"as"})) return syntax_error(reader);
+Done create_view(Database& database, const parser::CreateView& statement) {
+    const auto& [name, replaces, is_optional, column_list, written] = statement;
+    const std::string columns = schema::identifiers_text(column_list);
     DLOG_TRY_ASSIGN(const contract::TopicPtr existing,
                     replaces ? database.lock(name) : database.find(name));
     if (existing != nullptr && is_optional) {
         database.notice("relation " + quoted(name) + " already exists, skipping");
         return {};
     }
-    if (existing != nullptr && replaces && view_kind_of(*existing) != ViewKind::kStored)
-        return is_no(*existing, ViewKind::kStored);
+    if (existing != nullptr && replaces && view_kind_of(*existing) != ObjectKind::kView)
+        return is_no(*existing, ObjectKind::kView);
     if (existing == nullptr || !replaces) DLOG_TRY(check_free(database, name));
-    DLOG_TRY(check_query(database, reader, with_view_columns(rest_of(reader), columns)));
-    DLOG_TRY_ASSIGN(const std::string expanded, with_names_fixed(database, rest_of(reader)));
+    DLOG_TRY(check_query(database, with_view_columns(written, columns)));
+    DLOG_TRY_ASSIGN(const std::string expanded, with_names_fixed(database, written));
     DLOG_TRY_ASSIGN(const std::string query, with_regclass_qualified(database, expanded));
     const Settings settings = {{"view", with_view_columns(query, columns)}};
     if (existing != nullptr) {
@@ -245,8 +217,9 @@ Done create_view(Database& database, SqlReader& reader, bool replaces) {
 
 Done check_view_setting(Database& database, const contract::Topic& view) {
     const auto query = schema::self_contained(view.view);
-    if (!query) return fail(sqlstate::kSyntaxError, "a view must be a single SELECT");
-    DLOG_TRY(check_query(database, SqlReader(*query), *query));
+    if (!query || !parser::begins_query(*query))
+        return fail(sqlstate::kSyntaxError, "a view must be a single SELECT");
+    DLOG_TRY(check_query(database, *query));
     return record_columns(database, view.name);
 }
 
@@ -272,19 +245,16 @@ Done drop_view(Database& database, const contract::TopicPtr& view) {
     return {};
 }
 
-Done drop_views(Database& database, SqlReader& reader, ViewKind kind) {
-    const bool is_optional = reader.take({"if", "exists"});
-    DLOG_TRY_ASSIGN(const auto names, read_relations(reader));
-    const bool cascades = take_cascade(reader);
-    DLOG_TRY(expect_end(reader));
+Done drop_views(Database& database, const parser::Drop& drop) {
+    const ObjectKind kind = drop.kind;
     std::vector<std::string> dropped;
-    for (const std::string& name : names) {
-        if (kind == ViewKind::kStored && database.is_temporary(name)) {
+    for (const std::string& name : drop.names) {
+        if (kind == ObjectKind::kView && database.is_temporary(name)) {
             DLOG_TRY(database.ask("DROP VIEW temp." + quoted(name)));
             continue;
         }
         DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.lock(name));
-        if (topic == nullptr && !is_optional) return Failure(database.missing(name));
+        if (topic == nullptr && !drop.is_optional) return Failure(database.missing(name));
         if (topic == nullptr) {
             DLOG_TRY(database.skip_drop(name_of(kind) + ' ' + quoted(name)));
             continue;
@@ -295,7 +265,7 @@ Done drop_views(Database& database, SqlReader& reader, ViewKind kind) {
     }
     // Check dependencies last, because the listed views may read each other.
     for (const std::string& name : dropped)
-        DLOG_TRY(cascades ? drop_views_of(database, name) : check_no_view(database, name));
+        DLOG_TRY(drop.cascades ? drop_views_of(database, name) : check_no_view(database, name));
     return {};
 }
 
@@ -312,7 +282,7 @@ Done drop_views_of(Database& database, const std::string& table) {
             if (view == nullptr || !reads(database, *view, name, {})) continue;
             const bool is_only_a_view = view->is_live() || view->fields.empty();
             if (!is_only_a_view || !drop_view(database, view)) continue;
-            database.notice("drop cascades to " + name_of(*view_kind_of(*view)) + ' ' + view->name);
+            database.notice("drop cascades to " + name_of(view_kind_of(*view)) + ' ' + view->name);
             gone.push_back(view->name);
         }
     }
@@ -328,7 +298,7 @@ Done check_no_view(Database& database, const std::string& table, const std::stri
         return fail(
             sqlstate::kDependentObjectsStillExist,
             "cannot drop " + part + "table " + quoted(table) + " because the " +
-                name_of(*view_kind_of(*topic)) + ' ' + quoted(topic->name) + " reads it",
+                name_of(view_kind_of(*topic)) + ' ' + quoted(topic->name) + " reads it",
             column.empty()
                 ? "Add CASCADE to drop both."
                 : "Add CASCADE to drop the column anyway. The view can then no longer be queried.");
@@ -363,46 +333,38 @@ Done check_is_table(const contract::Topic& topic) {
                 "DROP VIEW removes it.");
 }
 
-Done alter_view(Database& database, SqlReader& reader, const std::string& text) {
-    const bool is_optional = reader.take({"if", "exists"});
-    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
+Done alter_view(Database& database, const parser::Alter& alter, const std::string& text) {
+    const std::string& name = alter.name;
     if (database.is_temporary(name)) {
         DLOG_TRY(database.ask(text));
         return {};
     }
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.lock(name));
-    if (topic == nullptr && !is_optional) return Failure(database.missing(name));
+    if (topic == nullptr && !alter.is_optional) return Failure(database.missing(name));
     if (topic == nullptr) {
         database.notice("relation " + quoted(name) + " does not exist, skipping");
         return {};
     }
-    if (!view_kind_of(*topic)) return is_no(*topic, ViewKind::kStored);
-    if (reader.take({"owner", "to"})) {
-        DLOG_TRY(set_owner(database, topic, reader));
-        return expect_end(reader);
-    }
-    const bool is_renamed = reader.take({"rename", "to"});
-    if (!topic->is_live() && !is_renamed && reader.take({"rename"}))
-        return rename_view_column(database, topic, reader);
-    if (!is_renamed || view_kind_of(*topic) == ViewKind::kContinuous)
-        return reject(
-            "only the owner and name of a view, and the column names of a stored view, can be "
-            "altered",
-            "Drop and recreate it.");
-    DLOG_TRY_ASSIGN(const std::string to, read_name(reader));
-    DLOG_TRY(expect_end(reader));
-    if (topic->is_live()) return rename_materialized_view(database, topic, to);
+    const ObjectKind kind = view_kind_of(*topic);
+    if (kind == ObjectKind::kTable) return is_no(*topic, ObjectKind::kView);
+    if (const auto* const change = alter.first<parser::SetOwner>())
+        return set_owner(database, topic, change->owner);
+    if (const auto* const column = alter.first<parser::RenameColumn>(); column && !topic->is_live())
+        return rename_view_column(database, topic, *column);
+    const auto* const rename = alter.first<parser::Rename>();
+    if (rename == nullptr || kind == ObjectKind::kContinuousQuery)
+        return reject("this " + name_of(kind) + " cannot be altered in that way",
+                      "Drop and recreate it.");
+    if (topic->is_live()) return rename_materialized_view(database, topic, rename->name);
     Table view = table_of(topic);
-    return rename_table(database, view, to);
+    return rename_table(database, view, rename->name);
 }
 
 Done check_not_live(const contract::Topic& topic) {
     if (!topic.is_live()) return {};
-    const ViewKind kind = *view_kind_of(topic);
     return fail(sqlstate::kWrongObjectType,
-                "cannot change " + name_of(kind) + ' ' + quoted(topic.name),
-                "The node keeps it up to date. " +
-                    std::string(kDrops.at(std::to_underlying(kind))) + " removes it.");
+                "cannot change " + name_of(view_kind_of(topic)) + ' ' + quoted(topic.name),
+                "The node keeps it up to date. " + drop_hint(topic));
 }
 
 Done check_not_external(const contract::Topic& topic, std::string_view action) {

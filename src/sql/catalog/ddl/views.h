@@ -1,24 +1,22 @@
-/// View statements. Each reader is positioned after the keyword VIEW or QUERY. The engine handles
-/// CREATE MATERIALIZED VIEW and CREATE CONTINUOUS QUERY, since they need the query plan.
+/// View statements. The engine handles CREATE MATERIALIZED VIEW and CREATE CONTINUOUS QUERY, since
+/// they need the query plan.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 
-#include "base/sql_reader.h"
 #include "ddl/database.h"
+#include "statements/parser/definitions.h"
 
 namespace dlog::ddl {
 
-enum class ViewKind : std::uint8_t { kStored, kMaterialized, kContinuous };
-
-[[nodiscard]] Done create_view(Database& database, SqlReader& reader, bool replaces);
+[[nodiscard]] Done create_view(Database& database, const parser::CreateView& statement);
 /// Runs the checks of CREATE VIEW on a query that was given as a setting, and records its columns.
 [[nodiscard]] Done check_view_setting(Database& database, const contract::Topic& view);
 /// For a temporary view, the engine runs `text`, the whole statement, directly.
-[[nodiscard]] Done alter_view(Database& database, SqlReader& reader, const std::string& text);
-[[nodiscard]] Done drop_views(Database& database, SqlReader& reader, ViewKind kind);
+[[nodiscard]] Done alter_view(Database& database, const parser::Alter& alter,
+                              const std::string& text);
+[[nodiscard]] Done drop_views(Database& database, const parser::Drop& drop);
 /// Whether the table was created with the view or by its owner, and not by another user.
 [[nodiscard]] bool has_owner_of(const contract::Topic& view, const contract::Topic& table);
 /// Drops the topic of a view of any kind, and the tables of its late and failed records.
@@ -39,9 +37,6 @@ enum class ViewKind : std::uint8_t { kStored, kMaterialized, kContinuous };
 [[nodiscard]] Done check_is_table(const contract::Topic& topic);
 /// Fails with 42809 if only the node may change the topic.
 [[nodiscard]] Done check_not_live(const contract::Topic& topic);
-
-/// Returns the rest of the statement from the reader's next token, without a trailing semicolon.
-[[nodiscard]] std::string_view rest_of(SqlReader reader);
 
 /// Fails with 42809 for an external table or location. `action` completes "cannot ... the table".
 [[nodiscard]] Done check_not_external(const contract::Topic& topic, std::string_view action);

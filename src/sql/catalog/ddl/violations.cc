@@ -4,28 +4,17 @@
 #include "ddl/syntax.h"
 #include "schema/names.h"
 #include "schema/sql_parts.h"
+#include "statements/parser/fragments.h"
 
 namespace dlog::ddl {
 
 namespace {
-
-/// Whether the next token starts an index key's order, collation or operator class.
-bool is_order(const SqlReader& reader) {
-    const SqlToken& token = reader.peek();
-    return token.is("asc") || token.is("desc") || token.is("nulls") || token.is("collate") ||
-           (token.kind == SqlToken::Kind::kWord && token.value().ends_with("_ops"));
-}
 
 std::string key_text(const std::string& keys, const std::string& values) {
     return "Key (" + keys + ")=(" + values + ")";
 }
 
 }  // namespace
-
-std::string_view key_expression(std::string_view key) {
-    SqlReader reader(key);
-    return schema::take_until(reader, is_order);
-}
 
 std::vector<std::string> unique_keys(const schema::Constraint& unique) {
     std::vector<std::string> keys;
@@ -34,7 +23,8 @@ std::vector<std::string> unique_keys(const schema::Constraint& unique) {
             keys.push_back(quoted(unique.columns[i]));
             continue;
         }
-        keys.push_back('(' + std::string(key_expression(unique.keys.at(i))) + ')');
+        keys.push_back('(' + std::string(parser::parse_index_key(unique.keys.at(i)).expression) +
+                       ')');
     }
     return keys;
 }

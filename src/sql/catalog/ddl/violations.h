@@ -11,8 +11,6 @@
 
 namespace dlog::ddl {
 
-/// An index key without its order, collation and operator class.
-[[nodiscard]] std::string_view key_expression(std::string_view key);
 /// Returns the SQL key expressions of a UNIQUE constraint or unique index.
 [[nodiscard]] std::vector<std::string> unique_keys(const schema::Constraint& unique);
 

@@ -7,7 +7,6 @@
 
 #include "base/ascii.h"
 #include "base/parse_number.h"
-#include "base/sql_lexer.h"
 #include "pgcatalog/definitions.h"
 #include "pgcatalog/facts.h"
 #include "pgcatalog/user_types.h"
@@ -19,6 +18,7 @@
 #include "schema/live.h"
 #include "schema/names.h"
 #include "statements/names/binding.h"
+#include "statements/parser/fragments.h"
 
 namespace dlog::pgcatalog {
 namespace {
@@ -77,12 +77,8 @@ Numbers numbers_of(const Relation& table, const Texts& columns) {
 /// The columns that an expression names, in the order of their first use.
 Numbers columns_in(const Relation& table, std::string_view expression) {
     Numbers numbers;
-    SqlLexer lexer(expression);
-    for (SqlToken token = lexer.next(), next; token.kind != SqlToken::Kind::kEnd; token = next) {
-        next = lexer.next();
-        const bool is_name =
-            token.kind == SqlToken::Kind::kWord || token.kind == SqlToken::Kind::kName;
-        const auto number = is_name && !next.is_sign('(') ? table.column_number(token.value()) : 0;
+    for (const std::string& name : parser::operand_names_in(expression)) {
+        const auto number = table.column_number(name);
         if (number != 0 && std::ranges::count(numbers, number) == 0) numbers.push_back(number);
     }
     return numbers;

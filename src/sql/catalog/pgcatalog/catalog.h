@@ -37,8 +37,6 @@ inline constexpr std::string_view kPublicComment = "standard public schema";
 inline constexpr Oid kTemporarySchema = 16001;
 /// The access method of graph property indexes.
 inline constexpr Oid kPropertyMethod = 16000;
-/// The foreign server of all external tables, and its wrapper.
-inline constexpr std::string_view kExternalServer = "dlog_external";
 
 /// These two know only the built-in schemas, and return an empty name or 0 for others.
 [[nodiscard]] std::string_view schema_name(Oid schema);

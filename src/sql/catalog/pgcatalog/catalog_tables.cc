@@ -11,6 +11,7 @@
 #include "pgcatalog/stored_functions.h"
 #include "pgcatalog/tables.h"
 #include "pgcatalog/user_types.h"
+#include "schema/external.h"
 #include "schema/indexes.h"
 
 namespace dlog::pgcatalog {
@@ -456,7 +457,7 @@ Rows foreign_tables(const Catalog& catalog) {
 Rows foreign_servers(const Catalog& catalog) {
     Rows rows("oid");
     if (foreign_tables(catalog).size() > 0) rows.add({Cell(kExternalServerOid)});
-    rows.fill("srvname fdwname", kExternalServer);
+    rows.fill("srvname fdwname", schema::kExternalServer);
     rows.fill("srvowner fdwowner", Oid{contract::role_oid(kOwner)});
     rows.fill("srvfdw", kExternalServerOid);
     return rows;

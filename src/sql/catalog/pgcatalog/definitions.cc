@@ -7,59 +7,14 @@
 #include "base/ascii.h"
 #include "base/joined.h"
 #include "base/quotes.h"
-#include "base/sql_reader.h"
 #include "base/trim.h"
 #include "pgcatalog/object_names.h"
 #include "schema/names.h"
 #include "schema/sql_parts.h"
+#include "statements/parser/fragments.h"
 
 namespace dlog::pgcatalog {
 namespace {
-
-using TokenKind = SqlToken::Kind;
-
-/// Strips parentheses that enclose the whole text.
-std::string_view unbracketed(std::string_view text) {
-    SqlReader reader(text);
-    const auto inner = schema::take_bracketed(reader);
-    return trim(inner && reader.is_at_end() ? *inner : text);
-}
-
-/// Consumes a keyword, identifier, string literal or function call.
-bool take_operand(SqlReader& reader) {
-    if (reader.is_at_end() || reader.peek().kind == TokenKind::kSign || reader.peek().is("not"))
-        return false;
-    reader.skip();
-    (void)schema::take_bracketed(reader);
-    return true;
-}
-
-/// The text of a constant, with or without a cast: `5`, `'5'::int`, `CAST('5' AS INTEGER)`.
-std::optional<std::string> constant_in(std::string_view text) {
-    SqlReader reader(unbracketed(text));
-    const bool is_cast = reader.take({"cast"}) && reader.take_sign('(');
-    std::optional<std::string> value = schema::take_string(reader);
-    if (!value) {
-        const bool is_negative = reader.take_sign('-');
-        const std::string word = reader.peek().value();
-        const bool is_number = !word.empty() && word.find_first_not_of("0123456789.") == word.npos;
-        if (reader.peek().kind != TokenKind::kWord ||
-            !(is_number || (!is_negative && (word == "true" || word == "false"))))
-            return std::nullopt;
-        value = (is_negative ? "-" : "") + word;
-        reader.skip();
-    }
-    if (reader.is_at_end()) return value;
-    if (is_cast ? !reader.take({"as"}) : !(reader.take_sign(':') && reader.take_sign(':')))
-        return std::nullopt;
-    // Nothing but the name of a type may follow.
-    for (; !reader.is_at_end(); reader.skip())
-        if (reader.peek().kind == TokenKind::kString ||
-            (reader.peek().kind == TokenKind::kSign &&
-             !std::string_view("(),[]").contains(reader.peek().text[0])))
-            return std::nullopt;
-    return value;
-}
 
 std::string number_text(const std::string& value) {
     std::int32_t small = 0;
@@ -85,18 +40,7 @@ std::string constant_text(const std::string& value, Type type) {
 
 /// The name in `nextval('name')`, whatever casts it has.
 std::optional<std::string> sequence_called(std::string_view text) {
-    SqlReader reader(text);
-    if (!reader.take({"nextval"})) return std::nullopt;
-    const auto argument = schema::take_bracketed(reader);
-    return argument && reader.is_at_end() ? constant_in(*argument) : std::nullopt;
-}
-
-/// Parses an index key's trailing sort options. Returns false if anything else follows.
-bool take_order(SqlReader reader, IndexKey& key) {
-    key.is_descending = !reader.take({"asc"}) && reader.take({"desc"});
-    key.has_nulls_first =
-        reader.take({"nulls", "first"}) || (!reader.take({"nulls", "last"}) && key.is_descending);
-    return reader.is_at_end();
+    return parser::arguments_of(text, "nextval").and_then(parser::constant_in);
 }
 
 std::string key_text(const IndexKey& key) {
@@ -111,11 +55,11 @@ std::string key_text(const IndexKey& key) {
 
 std::string default_text(std::string_view written, Type type) {
     if (written.empty()) return {};
-    const std::string_view text = unbracketed(written);
+    const std::string_view text = parser::without_parentheses(written);
     const std::string lower = lower_ascii(text);
     if (lower == "null" || lower.starts_with("null::") || lower.starts_with("cast(null "))
         return {};
-    if (const auto value = constant_in(text)) return constant_text(*value, type);
+    if (const auto value = parser::constant_in(text)) return constant_text(*value, type);
     if (const auto sequence = sequence_called(text)) {
         const std::string_view name = *sequence;
         return "nextval(" + in_quotes(name.substr(name.starts_with("public.") ? 7 : 0), '\'') +
@@ -135,24 +79,21 @@ std::optional<std::string> sequence_in_default(std::string_view text) {
 }
 
 IndexKey read_index_key(const Relation& table, std::string_view text) {
-    IndexKey key;
-    SqlReader reader(text);
-    if (!schema::take_bracketed(reader)) (void)take_operand(reader);
-    const char* const end = reader.peek().text.data();
-    key.text = trim({text.data(), end});
-    SqlReader name(key.text);
-    if (const auto column = schema::take_identifier(name); column && name.is_at_end())
-        key.column = table.column_number(*column);
+    const parser::IndexKey parsed = parser::parse_index_key(text);
+    const std::string& name = parsed.column.name;
+    IndexKey key{.text = std::string(parsed.expression),
+                 .operators = std::string(parsed.operators),
+                 .is_descending = parsed.column.is_descending,
+                 .has_nulls_first = parsed.column.has_nulls_first};
+    if (!name.empty())
+        key.column = table.column_number(parsed.is_quoted ? name : lower_ascii(name));
     if (key.column != 0) key.text = schema::quoted_name(table.column(key.column)->name);
-    while (!take_order(reader, key)) reader.skip();
-    key.operators = trim({end, reader.peek().text.data()});
     return key;
 }
 
 std::string expression_text(std::string_view expression, bool is_pretty) {
-    const std::string inner(unbracketed(expression));
-    SqlReader reader(inner);
-    return is_pretty || (take_operand(reader) && reader.is_at_end()) ? inner : '(' + inner + ')';
+    const std::string inner(parser::without_parentheses(expression));
+    return is_pretty || parser::is_operand(inner) ? inner : '(' + inner + ')';
 }
 
 std::string index_text(const Viewer& viewer, const Relation& relation, bool is_pretty) {

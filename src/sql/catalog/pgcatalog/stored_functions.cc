@@ -88,8 +88,7 @@ std::optional<StoredFunction> find_function(const Catalog& catalog, Oid oid) {
 Oid function_named(const Viewer& viewer, std::string_view text) {
     const std::size_t list = std::min(text.find('('), text.size());
     const Object* const object = find_stored(viewer, text.substr(0, list), true);
-    SqlReader reader(text.substr(list));
-    const auto given = routines::read_parameters(reader);
+    const auto given = routines::parse_parameters(text.substr(list));
     Oid oid = 0;
     for (const StoredFunction& each : stored_functions(viewer.catalog))
         if (each.object == object &&

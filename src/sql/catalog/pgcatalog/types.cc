@@ -5,10 +5,11 @@
 #include <span>
 #include <utility>
 
-#include "base/sql_reader.h"
+#include "base/ascii.h"
+#include "base/trim.h"
 #include "pgcatalog/facts.h"
-#include "schema/sql_parts.h"
 #include "schema/user_types.h"
+#include "statements/parser/fragments.h"
 
 namespace dlog::pgcatalog {
 namespace {
@@ -77,50 +78,14 @@ constexpr std::array<Spelling, 25> kEngineSpellings = {{
     {"union", kJson},
 }};
 
-/// The parts of a type's name.
-struct Written {
-    std::string words = {};
-    bool is_quoted = false;
-    Numbers modifiers = {};
-    int dimensions = 0;
-};
-
-bool take_modifiers(SqlReader& reader, Numbers& modifiers) {
-    do {
-        const auto number = schema::take_integer(reader);
-        if (!number || modifiers.size() == 2) return false;
-        modifiers.push_back(*number);
-    } while (reader.take_sign(','));
-    return reader.take_sign(')');
-}
-
-std::optional<Written> read(std::string_view text) {
-    Written written;
-    for (SqlReader reader(text); !reader.is_at_end();) {
-        const bool is_quoted = reader.peek().kind == SqlToken::Kind::kName;
-        if (reader.take_sign('(')) {
-            if (!take_modifiers(reader, written.modifiers)) return std::nullopt;
-        } else if (reader.take_sign('[')) {
-            (void)schema::take_integer(reader);
-            if (!reader.take_sign(']')) return std::nullopt;
-            ++written.dimensions;
-        } else if (reader.take_sign('.')) {
-            const bool is_vector =
-                written.words == "public" && reader.peek().value().ends_with("vector");
-            if (written.words != "pg_catalog" && written.words != "information_schema" &&
-                !is_vector)
-                return std::nullopt;
-            written.words.clear();
-        } else if (!written.words.empty() && reader.take({"array"})) {
-            written.dimensions = 1;
-        } else if (const auto word = schema::take_identifier(reader)) {
-            written.words += (written.words.empty() ? "" : " ") + *word;
-            written.is_quoted = is_quoted;
-        } else {
-            return std::nullopt;
-        }
-    }
-    return written;
+/// Returns nothing for a type in a schema that has no built-in types.
+std::optional<parser::TypeName> read(std::string_view text) {
+    auto type = parser::parse_type_name(text);
+    const bool may_be_built_in =
+        type && (type->schema.empty() || type->schema == "pg_catalog" ||
+                 type->schema == "information_schema" ||
+                 (type->schema == "public" && type->name.ends_with("vector")));
+    return may_be_built_in ? type : std::nullopt;
 }
 
 Oid find(std::span<const Spelling> spellings, std::string_view words) {
@@ -128,9 +93,9 @@ Oid find(std::span<const Spelling> spellings, std::string_view words) {
     return found == spellings.end() ? 0 : found->second;
 }
 
-Oid find_named(const Written& written) {
-    if (const Oid oid = written.is_quoted ? 0 : find(kSqlSpellings, written.words)) return oid;
-    const auto fact = find_fact("pg_type", "typname", written.words);
+Oid find_named(const parser::TypeName& written) {
+    if (const Oid oid = written.is_quoted ? 0 : find(kSqlSpellings, written.name)) return oid;
+    const auto fact = find_fact("pg_type", "typname", written.name);
     return fact ? (*fact)["oid"].number() : 0;
 }
 
@@ -161,7 +126,7 @@ std::int64_t modifier_of(Oid oid, const Numbers& numbers) {
     }
 }
 
-std::optional<Type> type_of(Oid oid, const Written& written) {
+std::optional<Type> type_of(Oid oid, const parser::TypeName& written) {
     const auto fact = find_fact("pg_type", oid);
     if (!fact) return std::nullopt;
     const Oid whole = written.dimensions > 0 ? (*fact)["typarray"].number() : oid;
@@ -186,7 +151,7 @@ std::optional<Type> parse_type(std::string_view text) {
     const auto written = read(text);
     if (!written) return std::nullopt;
     constexpr std::int64_t kRealBits = 24;
-    const bool is_real = written->words == "float" && !written->modifiers.empty() &&
+    const bool is_real = written->name == "float" && !written->modifiers.empty() &&
                          written->modifiers[0] <= kRealBits;
     return type_of(is_real ? Oid{kFloat4} : find_named(*written), *written);
 }
@@ -196,11 +161,13 @@ Type type_of_field(std::string_view text) {
     auto written = read(text);
     // The fields of a struct or a map are not type modifiers.
     if (!written)
-        return {find(kEngineSpellings, SqlLexer(text).next().value()) == kJson ? kJson : kText};
+        return {find(kEngineSpellings, lower_ascii(trim(text.substr(0, text.find('('))))) == kJson
+                    ? kJson
+                    : kText};
     if (written->dimensions > 1) return {kJson};
     // An unconstrained NUMERIC is stored with this precision and scale.
     if (written->modifiers == Numbers{38, 18}) written->modifiers.clear();
-    const Oid own = find(kEngineSpellings, written->words);
+    const Oid own = find(kEngineSpellings, written->name);
     return type_of(own != 0 ? own : find_named(*written), *written).value_or(Type());
 }
 

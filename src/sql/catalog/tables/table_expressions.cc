@@ -30,6 +30,7 @@
 #include "pgcatalog/object_names.h"
 #include "schema/pipeline.h"
 #include "statements/names/names.h"
+#include "statements/parser/fragments.h"
 #include "tables/authors.h"
 #include "tables/char_padding.h"
 #include "tables/table.h"
@@ -155,8 +156,7 @@ class Judge {
         const ParsedExpression* name = call.children.size() == 1 ? call.children[0].get() : nullptr;
         if (name == nullptr || !is_constant(*name)) reject_part("nextval of a computed name");
         const std::string text = name->Cast<duckdb::ConstantExpression>().value.ToString();
-        SqlReader reader(text);
-        sequences_.push_back(value_or_raise(ddl::read_relation(reader)));
+        sequences_.push_back(value_or_raise(parser::parse_relation(text)));
     }
 
     void check_function(const duckdb::FunctionExpression& call, int macros) {

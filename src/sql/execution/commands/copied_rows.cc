@@ -6,9 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/sql_lexer.h"
 #include "base/sqlstate.h"
-#include "contract/copied_rows.h"
 #include "ddl/column_types.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
@@ -285,11 +283,9 @@ class CopiedRowsStatement final : public contract::Statement {
 };
 
 /// Returns the list of the table's columns that are not generated. Empty if none is generated.
-std::string ungenerated_columns(ClientContext& context, std::string_view table) {
-    SqlReader reader(table);
-    const auto name = ddl::read_relation(reader);
+std::string ungenerated_columns(ClientContext& context, const parser::CopiedRows& rows) {
     const auto topic =
-        name ? find_generating_table(context, table.contains('.') ? "public" : "", *name) : nullptr;
+        find_generating_table(context, rows.table.contains('.') ? "public" : "", rows.name);
     std::string list;
     for (std::size_t i = 0; topic && i < topic->fields.size(); ++i)
         if (!topic->fields[i].is_generated())
@@ -297,45 +293,20 @@ std::string ungenerated_columns(ClientContext& context, std::string_view table) 
     return list;
 }
 
-/// Returns null unless the text has `kCopiedTableAlias`, and its table has generated columns.
-std::unique_ptr<contract::Statement> prepare_copied_table(DuckSession& session,
-                                                          std::string_view text) {
-    constexpr std::string_view kStart = "SELECT * FROM ";
-    if (!text.starts_with(kStart) || !text.ends_with(contract::kCopiedTableAlias)) return nullptr;
-    text.remove_prefix(kStart.size());
-    const std::string list = ungenerated_columns(session.context(), text);
-    if (list.empty()) return nullptr;
-    return DuckStatement::prepare(session, "SELECT " + list + " FROM " + std::string(text));
-}
-
 }  // namespace
 
 std::unique_ptr<contract::Statement> prepare_copied_rows(DuckSession& session,
-                                                         const std::string& text) {
-    std::string_view target = text;
-    if (!target.starts_with(contract::kCopiedRowsStart)) return prepare_copied_table(session, text);
-    target.remove_prefix(contract::kCopiedRowsStart.size());
-    if (!target.ends_with(contract::kCopiedRowsEnd)) return nullptr;
-    target.remove_suffix(contract::kCopiedRowsEnd.size());
-    std::string insert = ImportedRows::insert_text(target);
-    SqlLexer lexer(target);
-    SqlToken name;
-    SqlToken token = lexer.next();
-    for (; token.kind != SqlToken::Kind::kEnd && !token.is_sign('('); token = lexer.next())
-        name = token;
-    std::string columns = "*";
-    if (token.is_sign('(')) {
-        const auto list = static_cast<std::size_t>(token.text.data() - target.data());
-        columns = target.substr(list + 1, target.size() - list - 2);
-        target = target.substr(0, list);
-    } else if (auto list = ungenerated_columns(session.context(), target); !list.empty()) {
-        columns = std::move(list);
-        insert = ImportedRows::insert_text(std::string(target) + " (" + columns + ')');
-    }
-    const auto select =
-        DuckStatement::prepare(session, "SELECT " + columns + " FROM " + std::string(target));
+                                                         const parser::CopiedRows& rows) {
+    const std::string columns =
+        rows.columns.empty() ? ungenerated_columns(session.context(), rows) : rows.columns;
+    if (rows.is_query && columns.empty()) return nullptr;
+    auto select = DuckStatement::prepare(
+        session, "SELECT " + (columns.empty() ? "*" : columns) + " FROM " + rows.table);
+    if (rows.is_query) return select;
     if (select->columns().empty()) return nullptr;
-    const contract::TopicPtr topic = value_or_raise(log_of(session.context()).find(name.value()));
+    const std::string insert =
+        ImportedRows::insert_text(columns.empty() ? rows.table : rows.table + " (" + columns + ')');
+    const contract::TopicPtr topic = value_or_raise(log_of(session.context()).find(rows.name));
     return std::make_unique<CopiedRowsStatement>(session, insert, *select, topic.get());
 }
 

@@ -3,17 +3,17 @@
 #pragma once
 
 #include <memory>
-#include <string>
 
 #include "contract/engine.h"
 #include "duck/duckdb.h"
+#include "statements/parser/commands.h"
 
 namespace dlog::duck {
 
 class DuckSession;
 
-/// Returns null unless `text` is a `contract::copied_rows_text`, or needs `kCopiedTableAlias`.
+/// Returns null if DuckDB can run the statement as it is.
 std::unique_ptr<contract::Statement> prepare_copied_rows(DuckSession& session,
-                                                         const std::string& text);
+                                                         const parser::CopiedRows& rows);
 
 }  // namespace dlog::duck

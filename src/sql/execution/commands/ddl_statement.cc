@@ -4,12 +4,12 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "commands/index_checks.h"
 #include "commands/search_index_ddl.h"
 #include "contract/client.h"
 #include "contract/staged_log.h"
-#include "ddl/statement.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
@@ -18,7 +18,6 @@
 #include "operators/keyed_scan.h"
 #include "operators/keyed_write.h"
 #include "schema/dropped_limits.h"
-#include "schema/sql_parts.h"
 #include "search/searchstore/segments.h"
 #include "session/conflict_retries.h"
 #include "session/constraint_checks.h"
@@ -220,7 +219,7 @@ class SessionDatabase : public ddl::Database {
         if (!resolved) return {columns.begin(), columns.end()};
         std::set<std::string>& used = resolved->columns[table];
         for (const std::string& column : columns)
-            if (!resolved->is_complete && ddl::mentions(query, column)) used.insert(column);
+            if (!resolved->is_complete && mentions(query, column)) used.insert(column);
         return used;
     }
     Done check_index(const contract::Topic& topic, schema::Index& index) override {
@@ -356,8 +355,8 @@ class SessionDatabase : public ddl::Database {
 
 class DdlStatement : public contract::Statement {
   public:
-    DdlStatement(DuckSession& session, ddl::Kind kind, std::string text)
-        : session_(session), kind_(kind), text_(std::move(text)) {}
+    DdlStatement(DuckSession& session, DdlKind kind, DdlAction run)
+        : session_(session), kind_(std::move(kind)), run_(std::move(run)) {}
 
     std::string_view tag() const override { return kind_.tag; }
     std::span<const contract::Column> parameters() const override { return {}; }
@@ -365,38 +364,19 @@ class DdlStatement : public contract::Statement {
 
     Result<std::unique_ptr<contract::Rows>> run(
         std::span<const std::optional<std::string>> /*values*/) override {
-        DLOG_TRY(run_ddl(session_, kind_,
-                         [&](ddl::Database& database) { return ddl::run(database, text_); }));
+        DLOG_TRY(run_ddl(session_, kind_, run_));
         return std::make_unique<NoRows>(0);
     }
 
   private:
     DuckSession& session_;
-    const ddl::Kind kind_;
-    const std::string text_;
+    const DdlKind kind_;
+    const DdlAction run_;
 };
 
-/// Returns the table of a CREATE TABLE ... AS with ON COMMIT DROP. DuckDB ignores that clause.
-std::optional<std::string> table_dropped_at_commit(std::string_view text) {
-    SqlReader reader(text);
-    if (!reader.take({"create"})) return std::nullopt;
-    if (!reader.take({"local"})) reader.take({"global"});
-    const bool is_temporary = reader.take({"temp"}) || reader.take({"temporary"});
-    if (!reader.take({"table"})) return std::nullopt;
-    reader.take({"if", "not", "exists"});
-    const auto name = ddl::read_relation(reader);
-    (void)schema::take_bracketed(reader);
-    if (reader.take({"with"})) (void)schema::take_bracketed(reader);
-    if (reader.take({"on", "commit", "delete"})) reject("ON COMMIT DELETE ROWS is not supported");
-    if (!name || !reader.take({"on", "commit", "drop"})) return std::nullopt;
-    if (!is_temporary)
-        raise(sqlstate::kInvalidTableDefinition, "ON COMMIT can only be used on temporary tables");
-    return *name;
-}
-
-class CreateUntilCommit : public contract::Statement {
+class UntilCommitStatement : public contract::Statement {
   public:
-    CreateUntilCommit(DuckSession& session, std::string table, const std::string& text)
+    UntilCommitStatement(DuckSession& session, std::string table, const std::string& text)
         : session_(session),
           table_(std::move(table)),
           create_(DuckStatement::prepare(session, text)) {}
@@ -427,20 +407,20 @@ class CreateUntilCommit : public contract::Statement {
 
 }  // namespace
 
-std::unique_ptr<contract::Statement> prepare_ddl(DuckSession& session, const std::string& text) {
-    const auto kind = ddl::kind_of(text);
-    const auto table = kind ? std::nullopt : table_dropped_at_commit(text);
-    if (!kind && !table) return nullptr;
-    session.expect_no_failure();
-    if (table) return std::make_unique<CreateUntilCommit>(session, *table, text);
-    return std::make_unique<DdlStatement>(session, *kind, text);
+std::unique_ptr<contract::Statement> prepare_ddl(DuckSession& session, DdlKind kind,
+                                                 DdlAction run) {
+    return std::make_unique<DdlStatement>(session, std::move(kind), std::move(run));
 }
 
-Done run_ddl(DuckSession& session, const ddl::Kind& kind,
-             const std::function<Done(ddl::Database&)>& run) {
+std::unique_ptr<contract::Statement> prepare_until_commit(DuckSession& session, std::string table,
+                                                          const std::string& text) {
+    return std::make_unique<UntilCommitStatement>(session, std::move(table), text);
+}
+
+Done run_ddl(DuckSession& session, const DdlKind& kind, const DdlAction& run) {
     try {
         session.expect_no_failure();
-        if (kind.is_writing) session.expect_writable(std::string(kind.tag));
+        if (kind.is_writing) session.expect_writable(kind.tag);
         session.context().ClearInterrupt();
         std::optional<std::pair<std::string, schema::Index>> search_index;
         run_in_transaction(session, [&] {

@@ -4,19 +4,32 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "contract/engine.h"
-#include "ddl/statement.h"
+#include "ddl/database.h"
 
 namespace dlog::duck {
 
 class DuckSession;
 
-/// Returns null if `text` is not a DDL statement. Throws on error.
-std::unique_ptr<contract::Statement> prepare_ddl(DuckSession& session, const std::string& text);
+struct DdlKind {
+    /// PostgreSQL's command tag, such as "CREATE TABLE".
+    std::string tag;
+    /// If true, the statement is rejected in a read-only transaction.
+    bool is_writing = true;
+};
+
+/// It may also throw.
+using DdlAction = std::function<ddl::Done(ddl::Database&)>;
 
 /// Calls `run` in the session's transaction, or in a new one if none is open.
-ddl::Done run_ddl(DuckSession& session, const ddl::Kind& kind,
-                  const std::function<ddl::Done(ddl::Database&)>& run);
+ddl::Done run_ddl(DuckSession& session, const DdlKind& kind, const DdlAction& run);
+/// Returns a statement that calls `run_ddl` for each execution.
+std::unique_ptr<contract::Statement> prepare_ddl(DuckSession& session, DdlKind kind, DdlAction run);
+
+/// Prepares `text`, a CREATE TEMP TABLE ... AS whose table is dropped at COMMIT. Throws.
+std::unique_ptr<contract::Statement> prepare_until_commit(DuckSession& session, std::string table,
+                                                          const std::string& text);
 
 }  // namespace dlog::duck

@@ -81,7 +81,7 @@ struct GivenValue {
 
 struct PointStatement : DirectLookup {
     struct MemberCondition {
-        ddl::MemberPath path;
+        parser::MemberPath path;
         LogicalType type;
         GivenValue value;
     };
@@ -104,7 +104,7 @@ struct PointStatement : DirectLookup {
     /// The columns to read from the row, as positions in `KeyedRows::types`.
     std::vector<idx_t> columns;
     /// The result columns that are members of their column's document, by position.
-    std::map<idx_t, ddl::MemberPath> member_outputs;
+    std::map<idx_t, parser::MemberPath> member_outputs;
 };
 
 /// Returns an invalid type for TRY_CAST, and for a type that has parameters or is not built in.
@@ -251,7 +251,7 @@ class PointStatementReader {
         const auto& equal = condition.Cast<duckdb::ComparisonExpression>();
         const bool is_cast = equal.left->GetExpressionClass() == ExpressionClass::CAST;
         const LogicalType type = is_cast ? plain_cast_type(*equal.left) : LogicalType::VARCHAR;
-        ddl::MemberPath path;
+        parser::MemberPath path;
         if ((is_cast && !is_type_among(kIntegers, type)) ||
             !read_member(is_cast ? *equal.left->Cast<duckdb::CastExpression>().child : *equal.left,
                          path) ||
@@ -265,7 +265,7 @@ class PointStatementReader {
     }
 
     /// Accepts a JSON column, followed by any number of `->`, `->>`, `#>` and `#>>` with keys.
-    bool read_member(const ParsedExpression& expression, ddl::MemberPath& path) const {
+    bool read_member(const ParsedExpression& expression, parser::MemberPath& path) const {
         if (const auto column = column_in(expression)) {
             path.column = table_->GetColumn(duckdb::LogicalIndex(*column)).Name();
             return holds_json(types_[*column]);
@@ -286,11 +286,9 @@ class PointStatementReader {
         // The parser of index keys decides which operands are keys.
         const std::string text =
             'c' + name + operand->Cast<duckdb::ConstantExpression>().value.ToSQLString();
-        SqlReader reader(text);
-        const auto step = ddl::read_member_path(reader);
+        const auto step = parser::parse_member_path(text);
         // The binder rejects a key that looks like one of DuckDB's paths.
-        if (!step || !reader.is_at_end() || step->keys.empty() || step->keys[0].starts_with('$'))
-            return false;
+        if (!step || step->keys.empty() || step->keys[0].starts_with('$')) return false;
         path.keys.insert(path.keys.end(), step->keys.begin(), step->keys.end());
         path.is_text = step->is_text;
         return true;
@@ -324,7 +322,7 @@ class PointStatementReader {
             add(found, expression.HasAlias() ? expression.GetAlias() : found.Name());
             return true;
         }
-        if (ddl::MemberPath path; to_.member && read_member(expression, path)) {
+        if (parser::MemberPath path; to_.member && read_member(expression, path)) {
             add(table_->GetColumn(path.column), expression.GetAlias());
             if (path.is_text) to_.types.back() = LogicalType::VARCHAR;
             to_.declared_types.back().clear();

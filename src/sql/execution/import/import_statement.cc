@@ -551,11 +551,10 @@ std::uint64_t import_files(DuckSession& session, const ImportCommand& command,
     return ImportRun(session, command, *parse_import_target(session, command)).run(files);
 }
 
-std::unique_ptr<contract::Statement> prepare_import(DuckSession& session, const std::string& text) {
-    const auto command = value_or_raise(contract::parse_import(text));
-    if (!command) return nullptr;
-    return std::make_unique<ImportStatement>(session, *command,
-                                             *parse_import_target(session, *command));
+std::unique_ptr<contract::Statement> prepare_import(DuckSession& session,
+                                                    const contract::ImportCommand& command) {
+    return std::make_unique<ImportStatement>(session, command,
+                                             *parse_import_target(session, command));
 }
 
 }  // namespace dlog::duck

@@ -36,8 +36,8 @@ struct ImportFiles {
 std::uint64_t import_files(DuckSession& session, const contract::ImportCommand& command,
                            const ImportFiles& files);
 
-/// Returns null for any other statement. Throws DuckDB exceptions.
-[[nodiscard]] std::unique_ptr<contract::Statement> prepare_import(DuckSession& session,
-                                                                  const std::string& text);
+/// Throws DuckDB exceptions.
+[[nodiscard]] std::unique_ptr<contract::Statement> prepare_import(
+    DuckSession& session, const contract::ImportCommand& command);
 
 }  // namespace dlog::duck

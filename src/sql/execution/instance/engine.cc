@@ -16,13 +16,8 @@
 #include "columnstore/block_files.h"
 #include "columnstore/column_copies.h"
 #include "columnstore/scan_order.h"
-#include "commands/copied_rows.h"
-#include "commands/ddl_statement.h"
-#include "commands/external/copy_statement.h"
 #include "commands/external/external_scan.h"
-#include "commands/external/external_statement.h"
 #include "commands/sqlfunctions/calls.h"
-#include "commands/sqlfunctions/function_statement.h"
 #include "contract/engine.h"
 #include "direct/direct_statement.h"
 #include "direct/documents/document_plans.h"
@@ -41,9 +36,9 @@
 #include "duck/types/postgres_casts.h"
 #include "duck/types/postgres_types.h"
 #include "import/import_functions.h"
-#include "import/import_statement.h"
 #include "instance/column_builder.h"
 #include "instance/column_maintainer.h"
+#include "instance/own_statements.h"
 #include "instance/parquet_export.h"
 #include "operators/asof_joins.h"
 #include "operators/dynamic_filters.h"
@@ -68,7 +63,6 @@
 #include "session/windows.h"
 #include "session/withwrites/with_statement.h"
 #include "streaming/live_statement.h"
-#include "streaming/subscriptions/subscription.h"
 #include "tables/catalog.h"
 #include "tables/scan_plan.h"
 #include "tables/table_expressions.h"
@@ -85,24 +79,10 @@
 namespace dlog::duck {
 namespace {
 
-/// To add a kind of statement, write a handler and register it here.
 StatementHandlers statement_handlers(std::span<const contract::EngineFeature> features) {
-    StatementHandlers handlers{
-        .reset_limits = reset_expansion_limit,
-        .for_text =
-            {
-                prepare_ddl,                 // CREATE, ALTER, DROP and the like
-                prepare_with_writes,         // INSERT, UPDATE and DELETE inside WITH
-                prepare_function_statement,  // functions with LANGUAGE sql
-                prepare_external,            // external tables and locations
-                prepare_live_statement,      // materialized views and continuous queries
-                prepare_subscription,        // SUBSCRIBE
-                prepare_copied_rows,         // COPY FROM STDIN in PostgreSQL's formats
-                prepare_import,              // COPY FROM STDIN of a file
-                prepare_url_copy,            // COPY to and from an object store
-            },
-        .syntax_hint = hint_for_streams,
-        .replace_view_query = replace_view_query};
+    StatementHandlers handlers{.reset_limits = reset_expansion_limit,
+                               .for_own = prepare_own_statement,
+                               .replace_view_query = replace_view_query};
     for (const auto& feature : features)
         if (feature.add_statements != nullptr) feature.add_statements(handlers);
     return handlers;

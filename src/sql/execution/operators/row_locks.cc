@@ -23,12 +23,12 @@
 #include "base/ascii.h"
 #include "base/parse_number.h"
 #include "base/quotes.h"
-#include "base/sql_lexer.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
 #include "operators/ctid.h"
 #include "operators/keyed_write.h"
+#include "statements/parser/lock_clauses.h"
 #include "tables/keyed_table.h"
 #include "tables/read_validation.h"
 #include "tables/transaction.h"
@@ -43,137 +43,13 @@ using duckdb::LogicalType;
 using duckdb::StatementType;
 using duckdb::TableReferenceType;
 
-/// dlog_lock_clause('FOR UPDATE', 'NOWAIT', 'table named after OF', ...)
-constexpr const char* kClauseFunction = "dlog_lock_clause";
 /// dlog_lock_row(most, 'position key', 'topic', 'FOR UPDATE', 'NOWAIT', ...) locks a row of each
 /// listed table, and returns whether it has. It accepts `most` rows at most, unless that is
 /// negative.
 constexpr const char* kLockFunction = "dlog_lock_row";
 constexpr std::size_t kLockArgumentsPerTable = 4;
-constexpr std::string_view kNoWait = "NOWAIT";
-constexpr std::string_view kSkipLocked = "SKIP LOCKED";
 
-// ---- Step 1: rewrite the locking clauses in the SQL text
-
-/// Finds and rewrites the locking clauses in SQL text.
-class Marker {
-  public:
-    explicit Marker(const std::string& text) : text_(text), lexer_(text) {}
-
-    std::string mark() {
-        for (step(); token_.kind != SqlToken::Kind::kEnd;) read_token();
-        std::ranges::sort(edits_, {},
-                          [](const Edit& edit) { return std::pair(edit.first, edit.end); });
-        std::string marked;
-        std::size_t done = 0;
-        for (const Edit& edit : edits_) {
-            marked.append(text_, done, edit.first - done).append(edit.text);
-            done = edit.end;
-        }
-        return marked.append(text_, done);
-    }
-
-  private:
-    /// The parser state for one level of parentheses.
-    struct Level {
-        /// The position at which the select list of the level's last SELECT begins.
-        std::optional<std::size_t> columns = {};
-        /// The name of a clause that forbids locking, or null if there is none.
-        const char* obstacle = nullptr;
-        bool is_array = false;  ///< The parentheses are those of ARRAY(query).
-    };
-    struct Edit {
-        std::size_t first = 0;
-        std::size_t end = 0;
-        std::string text;
-    };
-
-    void step() { token_ = lexer_.next(); }
-    bool take(std::string_view word) {
-        if (!token_.is(word)) return false;
-        step();
-        return true;
-    }
-    std::size_t position() const {
-        if (token_.kind == SqlToken::Kind::kEnd) return text_.size();
-        return static_cast<std::size_t>(token_.text.data() - text_.data());
-    }
-
-    void read_token() {
-        Level& level = levels_.back();
-        if (take("select")) {
-            take("all");
-            level.columns = position();
-            if (!is_combined_) level.obstacle = nullptr;
-            if (token_.is("distinct") && !is_combined_) level.obstacle = "DISTINCT clause";
-            is_combined_ = false;
-            return;
-        }
-        if (token_.is("for") && level.columns) return read_clause(level);
-        const bool is_array = take("array");
-        if (is_array && !token_.is_sign('(')) return;
-        if (token_.is("union") || token_.is("intersect") || token_.is("except")) {
-            level.obstacle = "UNION/INTERSECT/EXCEPT";
-            is_combined_ = true;
-        } else if (token_.is_sign('(')) {
-            levels_.push_back({.is_array = is_array});
-            is_combined_ = false;
-        } else if (token_.is_sign(')') && levels_.size() > 1) {
-            // A locking clause may follow a parenthesized query, as in (SELECT ...) FOR UPDATE.
-            const Level inner = level;
-            levels_.pop_back();
-            if (Level& outer = levels_.back(); !outer.columns)
-                outer = {inner.columns, inner.obstacle, outer.is_array};
-        }
-        step();
-    }
-
-    /// Returns null if FOR begins something else, as in substring(a FROM 1 FOR 2).
-    const char* read_strength() {
-        step();
-        if (take("update")) return "FOR UPDATE";
-        if (take("share")) return "FOR SHARE";
-        if (take("key")) return take("share") ? "FOR KEY SHARE" : nullptr;
-        return take("no") && take("key") && take("update") ? "FOR NO KEY UPDATE" : nullptr;
-    }
-
-    void read_clause(const Level& level) {
-        const std::size_t first = position();
-        const char* const strength = read_strength();
-        if (strength == nullptr) return;
-        if (level.obstacle != nullptr)
-            reject(std::string(strength) + " is not allowed with " + level.obstacle);
-        // DuckDB's parser would count the call below as a second column.
-        if (level.is_array)
-            reject(std::string(strength) + " is not supported directly in ARRAY(query)",
-                   "Write IN (query) instead of = ANY (ARRAY(query)), or lock in a WITH query.");
-        std::string tables;
-        for (bool has_more = token_.is("of"); has_more; has_more = token_.is_sign(',')) {
-            step();
-            tables += ", " + in_quotes(token_.value(), '\'');
-            step();
-            if (token_.is_sign('.'))
-                raise(sqlstate::kSyntaxError,
-                      std::string(strength) + " must specify unqualified relation names");
-        }
-        const std::string wait(take("nowait") ? kNoWait : take("skip") ? kSkipLocked : "");
-        if (wait == kSkipLocked && !take("locked"))
-            raise(sqlstate::kSyntaxError, "syntax error: expected LOCKED after SKIP");
-        const std::string call =
-            ' ' + std::string(kClauseFunction) + "('" + strength + "', '" + wait + '\'' + tables;
-        edits_.push_back({*level.columns, *level.columns, call + "), "});
-        edits_.push_back({first, position(), " "});
-    }
-
-    const std::string& text_;
-    SqlLexer lexer_;
-    SqlToken token_;
-    std::vector<Level> levels_{1};
-    bool is_combined_ = false;  ///< The next SELECT follows UNION, INTERSECT or EXCEPT.
-    std::vector<Edit> edits_;
-};
-
-// ---- Step 2: turn the locking clauses into sort keys in the parse tree
+// ---- Step 1: turn the locking clauses into sort keys in the parse tree
 
 struct Clause {
     std::string strength;
@@ -184,7 +60,8 @@ struct Clause {
 std::optional<Clause> clause_in(const duckdb::ParsedExpression& column) {
     if (column.GetExpressionClass() != ExpressionClass::FUNCTION) return std::nullopt;
     const auto& call = column.Cast<duckdb::FunctionExpression>();
-    if (call.function_name != kClauseFunction || call.children.size() < 2) return std::nullopt;
+    if (call.function_name != parser::kLockClauseFunction || call.children.size() < 2)
+        return std::nullopt;
     std::vector<std::string> texts;
     for (const auto& argument : call.children) {
         if (argument->GetExpressionClass() != ExpressionClass::CONSTANT) return std::nullopt;
@@ -373,7 +250,7 @@ class ClauseReader {
     bool has_keyed_table_ = false;
 };
 
-// ---- Step 3: replace those sort keys by locking filters in the plan
+// ---- Step 2: replace those sort keys by locking filters in the plan
 
 /// Returns the `kLockFunction` call in the projection `below` that a sort key refers to, or null.
 duckdb::unique_ptr<duckdb::Expression>* lock_call_in(duckdb::LogicalOperator& below,
@@ -420,7 +297,7 @@ bool skips_locked_rows(ClientContext& context, const duckdb::BoundFunctionExpres
     for (std::size_t i = kLockArgumentsPerTable; i < call.children.size();
          i += kLockArgumentsPerTable)
         if (duckdb::ExpressionExecutor::EvaluateScalar(context, *call.children[i]).ToString() ==
-            kSkipLocked)
+            parser::kSkipLocked)
             return true;
     return false;
 }
@@ -486,8 +363,8 @@ class ChunkLocker {
         transaction_.session().block->expect_writable("SELECT " + text(2));
         if (text(2).ends_with("SHARE")) kind_.mode = contract::LockMode::kShared;
         if (text(2) == "FOR NO KEY UPDATE") kind_.mode = locking::kNoKeyExclusive;
-        if (text(3) == kNoWait) kind_.wait = contract::LockWait::kFail;
-        if (text(3) == kSkipLocked) kind_.wait = contract::LockWait::kSkip;
+        if (text(3) == parser::kNoWait) kind_.wait = contract::LockWait::kFail;
+        if (text(3) == parser::kSkipLocked) kind_.wait = contract::LockWait::kSkip;
         topic_ = transaction_.find(text(1));
         if (!topic_ || !topic_->is_keyed()) reject('"' + text(1) + "\" has no rows to lock");
         value_or_raise(transaction_.staged().check_write(topic_));
@@ -600,15 +477,9 @@ duckdb::unique_ptr<duckdb::FunctionData> reject_clause(
 
 }  // namespace
 
-std::string mark_row_locks(std::string text) {
-    const auto is_same = [](char one, char small) { return lower_ascii(one) == small; };
-    if (std::ranges::search(text, std::string_view("for"), is_same).empty()) return text;
-    return Marker(text).mark();
-}
-
 bool read_row_locks(ClientContext& context, duckdb::SQLStatement& statement,
                     std::vector<std::string>& unlocked) {
-    if (!statement.query.contains(kClauseFunction)) return false;
+    if (!statement.query.contains(parser::kLockClauseFunction)) return false;
     context.RunFunctionInTransaction([&] { ClauseReader(context, unlocked).visit(statement); });
     return true;
 }
@@ -650,7 +521,7 @@ void add_lock_functions(duckdb::DatabaseInstance& database) {
     lock.SetFallible();
     lock.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
     lock.SetStability(duckdb::FunctionStability::VOLATILE);
-    duckdb::ScalarFunction clause(kClauseFunction, {}, LogicalType::BOOLEAN, lock_rows,
+    duckdb::ScalarFunction clause(parser::kLockClauseFunction, {}, LogicalType::BOOLEAN, lock_rows,
                                   reject_clause);
     clause.varargs = LogicalType::ANY;
     duckdb::Connection connection(database);

@@ -1,5 +1,6 @@
 /// SELECT ... FOR UPDATE and the other locking clauses: locks the rows that a query returns. DuckDB
-/// has no such clause, so it is carried from SQL text to plan in the three steps below.
+/// has no such clause, so `parser::mark_lock_clauses` writes each as a call. The two steps below
+/// carry these to the plan.
 #pragma once
 
 #include <span>
@@ -9,10 +10,6 @@
 #include "duck/duckdb.h"
 
 namespace dlog::duck {
-
-/// Rewrites each locking clause as a function call in the first column of its SELECT. Throws if a
-/// clause is invalid.
-[[nodiscard]] std::string mark_row_locks(std::string text);
 
 /// Replaces those calls by sort keys that carry the offsets and keys of the rows to lock. Unlike
 /// columns, sort keys do not change a query's output. Returns whether there may be a clause, and

@@ -5,11 +5,11 @@
 
 #include "base/ascii.h"
 #include "base/sqlstate.h"
-#include "builtins/operator_syntax.h"
 #include "ddl/syntax.h"
 #include "ddl/table.h"
 #include "duck/errors.h"
 #include "operators/keyed_scan.h"
+#include "statements/parser/placeholders.h"
 #include "tables/table.h"
 
 namespace dlog::duck {
@@ -38,7 +38,7 @@ void resolve_conflict_constraint(duckdb::ClientContext& context, duckdb::SQLStat
     auto& insert = statement.Cast<duckdb::InsertStatement>();
     if (!insert.on_conflict_info) return;
     auto& columns = insert.on_conflict_info->indexed_columns;
-    if (columns.size() != 2 || columns[1] != builtins::kConstraintPlaceholder) return;
+    if (columns.size() != 2 || columns[1] != parser::kConstraintPlaceholder) return;
     contract::TopicPtr topic;
     context.RunFunctionInTransaction([&] {
         if (const LogTable* const table = find_log_table(context, insert.schema, insert.table))

@@ -11,7 +11,6 @@
 #include <duckdb/parser/tableref/expressionlistref.hpp>
 
 #include "base/ascii.h"
-#include "base/sql_reader.h"
 #include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "ddl/violations.h"
@@ -25,6 +24,7 @@
 #include "session/conflict_retries.h"
 #include "session/conflict_table.h"
 #include "session/constraint_keys.h"
+#include "session/generated_targets.h"
 #include "session/row_ids.h"
 #include "session/session.h"
 #include "session/transaction_block.h"
@@ -476,56 +476,6 @@ class Checker {
     Checks checks_;
 };
 
-/// Whether the statement assigns the column a value other than DEFAULT.
-bool gives_value(const duckdb::SQLStatement& statement, const WrittenRows& rows,
-                 const std::string& column) {
-    const auto is_column = [&](const std::string& name) {
-        return equal_ignoring_case(name, column);
-    };
-    const auto is_given = [](const duckdb::unique_ptr<duckdb::ParsedExpression>& value) {
-        return value->GetExpressionClass() != duckdb::ExpressionClass::DEFAULT;
-    };
-    if (statement.type == StatementType::UPDATE_STATEMENT) {
-        const auto& set = *statement.Cast<duckdb::UpdateStatement>().set_info;
-        const auto place = std::ranges::find_if(set.columns, is_column) - set.columns.begin();
-        return std::cmp_less(place, set.columns.size()) && is_given(set.expressions.begin()[place]);
-    }
-    if (statement.type != StatementType::INSERT_STATEMENT) return false;
-    const auto& insert = statement.Cast<duckdb::InsertStatement>();
-    if (insert.default_values) return false;
-    const std::vector<std::string>& names = insert.columns.empty() ? rows.names : insert.columns;
-    const auto place =
-        static_cast<std::size_t>(std::ranges::find_if(names, is_column) - names.begin());
-    const auto list = insert.GetValuesList();
-    if (place == names.size() || !list) return place < names.size();
-    return std::ranges::any_of(list->values, [&](const auto& values) {
-        return place < values.size() && is_given(values[place]);
-    });
-}
-
-void check_identities(const duckdb::SQLStatement& statement, const std::string& text,
-                      const WrittenRows& rows) {
-    for (const Constraint& line : *rows.constraints) {
-        if (line.kind != schema::ConstraintKind::kIdentity ||
-            !gives_value(statement, rows, line.columns.at(0)))
-            continue;
-        // DuckDB's parser accepts OVERRIDING but does not record it.
-        for (SqlReader reader(text); !reader.is_at_end(); reader.skip()) {
-            if (reader.take({"overriding", "system", "value"})) return;
-            if (reader.take({"overriding", "user", "value"}))
-                reject("OVERRIDING USER VALUE is not supported", "Leave out the identity column.");
-        }
-        if (!line.is_always) continue;
-        const std::string column = ddl::quoted(line.columns[0]);
-        const bool is_insert = statement.type == StatementType::INSERT_STATEMENT;
-        raise({.sqlstate = sqlstate::kGeneratedAlways,
-               .message = is_insert ? "cannot insert a non-DEFAULT value into column " + column
-                                    : "column " + column + " can only be updated to DEFAULT",
-               .detail = "Column " + column + " is an identity column defined as GENERATED ALWAYS.",
-               .hint = is_insert ? "Use OVERRIDING SYSTEM VALUE to override." : ""});
-    }
-}
-
 /// Checks `rows`, and then all other rows in the session's queue.
 void check_written_rows(DuckSession& session, std::optional<WrittenRows> rows,
                         bool has_conflict_clause) {
@@ -541,16 +491,14 @@ void check_written_rows(DuckSession& session, std::optional<WrittenRows> rows,
 }  // namespace
 
 void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
-                   const std::string& text, const std::function<void()>& write) {
+                   const std::function<void()>& write) {
     ClientContext& context = session.context();
     const std::string target = write_target_of(statement).table;
     if (target.empty() || checking_of(context) == Checking::kWaived) return write();
     if (HeldWrites* const held = HeldWrites::of(context)) {
         write();
-        while (auto rows = take_written(context)) {
-            check_identities(statement, text, *rows);
+        while (auto rows = take_written(context))
             held->hold([&context, rows] { add_written(context, *rows); });
-        }
         return;
     }
     // Most tables have no constraints, and their statements need no BEGIN and COMMIT.
@@ -570,10 +518,10 @@ void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
     run_in_block(session, StatementKind::kQuery, [&] {
         const CheckingScope scope(context, std::max(checking_of(context), Checking::kAfterward));
         write();
-        auto rows = take_written(context);
-        if (rows) check_identities(statement, text, *rows);
+        // A write without a plan has not checked this since it was prepared.
+        check_generated_targets(context, statement);
         check_written_rows(
-            session, std::move(rows),
+            session, take_written(context),
             conflict_clause_of(context, statement).action != duckdb::OnConflictAction::THROW);
     });
 }

@@ -14,10 +14,10 @@ namespace dlog::duck {
 class DuckSession;
 
 /// Calls `write`, which must run the statement to completion, then runs the referential actions and
-/// checks of the affected constraints. `text` is the statement's SQL. Throws on a violation. While
+/// checks of the affected constraints. Throws on a violation. While
 /// writes are held, it leaves that to an enclosing `write_rows_checked`.
 void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
-                   const std::string& text, const std::function<void()>& write);
+                   const std::function<void()>& write);
 
 /// Like `write_checked`, for a write that is not an SQL statement. It must pass its rows to a
 /// `RowCollector`. Call it within a statement of the session's transaction.

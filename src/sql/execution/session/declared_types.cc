@@ -6,6 +6,7 @@
 #include <duckdb/parser/expression/constant_expression.hpp>
 #include <duckdb/parser/expression/parameter_expression.hpp>
 
+#include "base/sql_words.h"
 #include "builtins/engine/builtin.h"
 #include "ddl/column_types.h"
 #include "duck/sql_trees.h"
@@ -103,7 +104,7 @@ duckdb::unique_ptr<duckdb::SQLStatement> with_text_parameters(
     bool is_changed = false;
     StatementWalk walk;
     walk.at_expression = [&](const StatementWalk::ExpressionPtr& expression) {
-        if (!SqlLexer(cast_type_text(statement, expression.get())).next().is("text")) return;
+        if (!starts_with_keywords(cast_type_text(statement, expression.get()), {"text"})) return;
         auto& child = expression->Cast<duckdb::CastExpression>().child;
         if (child->GetExpressionClass() != duckdb::ExpressionClass::PARAMETER) return;
         const auto& name = child->Cast<duckdb::ParameterExpression>().identifier;

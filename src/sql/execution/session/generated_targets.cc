@@ -6,20 +6,23 @@
 #include <duckdb/main/prepared_statement_data.hpp>
 #include <duckdb/parser/statement/execute_statement.hpp>
 #include <duckdb/parser/statement/explain_statement.hpp>
+#include <duckdb/parser/statement/insert_statement.hpp>
 
 #include "duck/errors.h"
 #include "operators/keyed_scan.h"
 #include "tables/catalog.h"
 #include "tables/transaction.h"
+#include "tables/written_rows.h"
 #include "translate/generation/assignments.h"
 
 namespace dlog::duck {
 
-contract::TopicPtr find_generating_table(duckdb::ClientContext& context, const std::string& schema,
-                                         const std::string& name) {
+namespace {
+
+/// Returns null unless the name refers to a topic.
+contract::TopicPtr find_target_topic(duckdb::ClientContext& context, const std::string& schema,
+                                     const std::string& name) {
     contract::TopicPtr topic = value_or_raise(log_of(context).find(name));
-    if (!topic || std::ranges::none_of(topic->fields, &contract::Field::is_generated))
-        return nullptr;
     // A temporary table may hide the topic.
     context.RunFunctionInTransaction([&] {
         const bool is_log = schema == LogCatalog::kDatabase || schema == LogCatalog::kRecordsSchema;
@@ -28,10 +31,10 @@ contract::TopicPtr find_generating_table(duckdb::ClientContext& context, const s
     return topic;
 }
 
-void check_generated_targets(duckdb::ClientContext& context,
-                             const duckdb::SQLStatement& statement) {
+void check_targets(duckdb::ClientContext& context, const duckdb::SQLStatement& statement,
+                   std::string_view text) {
     if (statement.type == duckdb::StatementType::EXPLAIN_STATEMENT)
-        return check_generated_targets(context, *statement.Cast<duckdb::ExplainStatement>().stmt);
+        return check_targets(context, *statement.Cast<duckdb::ExplainStatement>().stmt, text);
     if (statement.type == duckdb::StatementType::EXECUTE_STATEMENT) {
         const auto& prepared = duckdb::ClientData::Get(context).prepared_statements;
         const auto found = prepared.find(statement.Cast<duckdb::ExecuteStatement>().name);
@@ -41,14 +44,41 @@ void check_generated_targets(duckdb::ClientContext& context,
     }
     // Resolving the name takes a transaction, so that is done only to confirm a violation.
     try {
-        check_generated_assignments(statement, [&](const auto& /*schema*/, const auto& name) {
+        check_generated_assignments(statement, text, [&](const auto& /*schema*/, const auto& name) {
             return value_or_raise(log_of(context).find(name));
         });
     } catch (const std::exception&) {
-        check_generated_assignments(statement, [&](const auto& schema, const auto& name) {
-            return find_generating_table(context, schema, name);
+        check_generated_assignments(statement, text, [&](const auto& schema, const auto& name) {
+            return find_target_topic(context, schema, name);
         });
     }
+}
+
+}  // namespace
+
+contract::TopicPtr find_generating_table(duckdb::ClientContext& context, const std::string& schema,
+                                         const std::string& name) {
+    const contract::TopicPtr topic = value_or_raise(log_of(context).find(name));
+    if (!topic || std::ranges::none_of(topic->fields, &contract::Field::is_generated))
+        return nullptr;
+    return find_target_topic(context, schema, name);
+}
+
+void check_generated_targets(duckdb::ClientContext& context,
+                             const duckdb::SQLStatement& statement) {
+    // DDL that rewrites the rows keeps their identities.
+    const bool is_rewrite = checking_of(context) == Checking::kWaived;
+    check_targets(context, statement, is_rewrite ? std::string_view() : statement.query);
+}
+
+void check_unbound_targets(duckdb::ClientContext& context, const duckdb::SQLStatement& statement) {
+    // Only the binder knows whether the query's columns reach an identity column.
+    if (statement.type == duckdb::StatementType::INSERT_STATEMENT) {
+        const auto& insert = statement.Cast<duckdb::InsertStatement>();
+        if (insert.columns.empty() && !insert.default_values && !insert.GetValuesList())
+            return check_targets(context, statement, {});
+    }
+    check_generated_targets(context, statement);
 }
 
 }  // namespace dlog::duck

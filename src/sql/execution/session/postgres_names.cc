@@ -19,18 +19,18 @@
 #include <duckdb/parser/tableref/table_function_ref.hpp>
 
 #include "base/ascii.h"
-#include "base/sql_reader.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
 #include "duck/types/literals.h"
 #include "operators/ctid.h"
-#include "operators/row_locks.h"
 #include "pgcatalog/engine/namespaces/session_scope.h"
 #include "pgcatalog/engine/pg_catalog.h"
 #include "pgcatalog/engine/session_catalog.h"
 #include "session/known_relations.h"
+#include "statements/parser/fragments.h"
+#include "statements/parser/lock_clauses.h"
 #include "tables/transaction.h"
 #include "translate/column_names.h"
 #include "translate/operand_types.h"
@@ -179,12 +179,7 @@ void restore_insert_alias(duckdb::SQLStatement& statement, std::string_view text
     if (statement.type != duckdb::StatementType::INSERT_STATEMENT) return;
     auto& insert = statement.Cast<duckdb::InsertStatement>();
     if (insert.table_ref || insert.returning_list.empty()) return;
-    SqlReader reader(text);
-    while (!reader.is_at_end() && !reader.take({"insert", "into"})) reader.skip();
-    do {
-        reader.skip();
-    } while (reader.take_sign('.'));
-    const auto alias = reader.take({"as"}) ? reader.take_name() : std::nullopt;
+    const auto alias = parser::insert_alias(text);
     if (!alias) return;
     auto target = duckdb::make_uniq<duckdb::BaseTableRef>();
     target->table_name = insert.table;
@@ -367,8 +362,9 @@ void check_tables_bound(duckdb::ClientContext& context, std::string_view text) {
     if (schemas.size() == 1 && schemas[0] == names::kPublic) return;
     duckdb::Parser parser;
     try {
-        parse_with_keyword_retry(parser,
-                                 PostgresSql(mark_row_locks(normalized(text))).for_parser());
+        parse_with_keyword_retry(
+            parser,
+            PostgresSql(value_or_raise(parser::mark_lock_clauses(normalized(text)))).for_parser());
     } catch (const std::exception&) {
         return;  // The statement is one of DLog's own, or fails later.
     }

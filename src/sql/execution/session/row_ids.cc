@@ -11,6 +11,7 @@
 #include <duckdb/parser/tableref/basetableref.hpp>
 
 #include "base/row_id.h"
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "contract/staged_topics.h"
 #include "ddl/syntax.h"
@@ -103,7 +104,7 @@ std::optional<std::string> target_needing_row_ids(duckdb::ClientContext& context
 void expect_no_record_key(const contract::Topic& table, std::string_view sql,
                           bool has_plain_names) {
     const auto is_read = [&](const char* name) {
-        return ddl::mentions(sql, name) && table.find_field(name) == nullptr;
+        return mentions(sql, name) && table.find_field(name) == nullptr;
     };
     if (is_read("_key") || (has_plain_names && is_read("key")))
         reject("cannot use _key in a statement that changes rows of \"" + table.name +

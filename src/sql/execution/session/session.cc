@@ -5,24 +5,23 @@
 #include <duckdb/transaction/meta_transaction.hpp>
 
 #include "base/result.h"
-#include "base/sql_lexer.h"
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "contract/cluster_time.h"
 #include "contract/node.h"
 #include "contract/staged_log.h"
-#include "ddl/syntax.h"
-#include "ddl/user_types.h"
 #include "duck/errors.h"
 #include "duck/types/literals.h"
-#include "operators/row_locks.h"
 #include "pgcatalog/engine/namespaces/bound_statement.h"
 #include "rowstore/row_store.h"
 #include "session/postgres_names.h"
 #include "session/statement.h"
 #include "session/transaction_block.h"
+#include "statements/parser/error_positions.h"
+#include "statements/parser/lock_clauses.h"
+#include "statements/parser/parser.h"
 #include "translate/expansion_limit.h"
 #include "translate/parsing.h"
-#include "translate/postgres_sql.h"
 #include "translate/statement_rules.h"
 
 namespace dlog::duck {
@@ -34,7 +33,7 @@ namespace {
 /// Returns null unless the statement is a CALL of a function.
 duckdb::unique_ptr<duckdb::CallStatement> parse_call(duckdb::ClientContext& context,
                                                      const std::string& text) {
-    if (!SqlLexer(text).next().is("call")) return nullptr;
+    if (!starts_with_keywords(text, {"call"})) return nullptr;
     duckdb::Parser parser(context.GetParserOptions());
     parse_with_keyword_retry(parser, text);
     if (parser.statements.size() != 1 ||
@@ -105,29 +104,14 @@ DuckSession::~DuckSession() {
     state_->block = nullptr;
 }
 
-Result<std::vector<std::string>> DuckSession::split(std::string_view text) {
-    try {
-        duckdb::Parser parser(context().GetParserOptions());
-        const std::string expanded =
-            mark_row_locks(expand_models(std::string(text), handlers_.rewrite_property_graph));
-        const PostgresSql sql(expanded);
-        check_parser_copies(sql.for_parser());
-        parser.ParseQuery(sql.for_parser());
-        return sql.texts_of(parser.statements);
-    } catch (const std::exception& thrown) {
-        note_failure();
-        return std::unexpected(error_from(duckdb::ErrorData(thrown), text));
-    }
-}
-
 Result<std::unique_ptr<contract::Statement>> DuckSession::prepare(std::string_view text) {
     // A cancel request that arrived after the previous statement ended must not affect this one.
     context().ClearInterrupt();
-    const auto create_type = ddl::guarded_create_type(text);
+    const auto create_type = parser::guarded_create_type(text);
     const auto prepare_checked = [this](std::string_view sql) {
         auto statement = prepare_resolved(sql);
         try {
-            if (statement && (ddl::mentions(sql, "from") || ddl::mentions(sql, "table")))
+            if (statement && mentions_any(sql, {"from", "table"}))
                 check_tables_bound(context(), sql);
         } catch (const std::exception& thrown) {
             note_failure();
@@ -146,12 +130,19 @@ Result<std::unique_ptr<contract::Statement>> DuckSession::prepare_resolved(std::
         if (auto control = prepare_transaction_statement(*this, text)) return control;
         if (!state_->statement.is_running) block_->expire_definitions();
         // Rewrite first, because DuckDB's parser would reject or misread the original text.
-        const std::string sql =
-            mark_row_locks(expand_models(normalized(text), handlers_.rewrite_property_graph));
+        const std::string sql = value_or_raise(parser::mark_lock_clauses(normalized(text)));
         reject_long_numbers(sql);
         handlers_.reset_limits(context());
-        for (const auto handler : handlers_.for_text)
-            if (auto statement = handler(*this, sql)) return statement;
+        auto own = parser::parse(sql);
+        if (!own) {
+            note_failure();
+            own.error().position = parser::original_position(text, sql, own.error().position);
+            return std::unexpected(std::move(own).error());
+        }
+        if (*own) {
+            expect_no_failure();
+            if (auto statement = handlers_.for_own(*this, *own, sql)) return statement;
+        }
         if (const auto call = parse_call(context(), sql))
             for (const auto handler : handlers_.for_call)
                 if (auto statement = handler(*this, *call, sql)) return statement;
@@ -160,7 +151,7 @@ Result<std::unique_ptr<contract::Statement>> DuckSession::prepare_resolved(std::
         note_failure();
         contract::Error error = error_from(duckdb::ErrorData(thrown), text);
         if (error.sqlstate == sqlstate::kSyntaxError && error.hint.empty())
-            error.hint = handlers_.syntax_hint(text);
+            error.hint = parser::hint_for_streams(text);
         return std::unexpected(std::move(error));
     }
 }

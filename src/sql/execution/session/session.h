@@ -13,32 +13,36 @@
 #include "contract/engine.h"
 #include "direct/direct_statement.h"
 #include "duck/duckdb.h"
-#include "session/model_statement.h"
 #include "tables/transaction.h"
+
+namespace dlog::parser {
+struct Statement;
+}
 
 namespace dlog::duck {
 
 class TransactionBlock;
 
-/// The statement kinds that the modules above `session` implement. Handlers are tried in order.
-/// Each returns null for another kind of statement, and may throw. DuckDB runs a statement that no
-/// handler accepts.
+class DuckSession;
+
+/// The statement kinds that the modules above `session` implement. A handler may throw. If it
+/// returns null, DuckDB runs the statement.
 struct StatementHandlers {
     using Prepared = std::unique_ptr<contract::Statement>;
 
     /// Resets the limits that apply to each statement, before it is prepared.
     void (*reset_limits)(duckdb::ClientContext& context);
-    std::vector<Prepared (*)(DuckSession&, const std::string& sql)> for_text;
-    /// Tried after `for_text`, and only for a CALL, which is parsed once for all handlers.
+    /// For the statements that DLog's own parser recognizes.
+    Prepared (*for_own)(DuckSession&, const std::shared_ptr<const parser::Statement>&,
+                        const std::string& sql);
+    /// Tried in order for a CALL, which is parsed once for all handlers.
     std::vector<Prepared (*)(DuckSession&, const duckdb::CallStatement&, const std::string& sql)>
         for_call = {};
-    /// Returns a hint for a statement with a syntax error, or an empty string.
-    std::string (*syntax_hint)(std::string_view sql);
     /// Implements `ddl::Database::replace_view_query`. Throws.
     void (*replace_view_query)(DuckSession&, ddl::Database&, const contract::TopicPtr& view,
                                const std::string& query);
     /// These two are null in a build without the graphs feature.
-    RewritePropertyGraph rewrite_property_graph = nullptr;
+    std::string (*rewrite_property_graph)(const std::string& definition) = nullptr;
     ReadTriplePattern read_triple_pattern = nullptr;
 };
 
@@ -50,7 +54,6 @@ class DuckSession : public contract::Session {
                 std::string_view user);
     ~DuckSession() override;
 
-    contract::Result<std::vector<std::string>> split(std::string_view text) override;
     contract::Result<std::unique_ptr<contract::Statement>> prepare(std::string_view text) override;
     contract::TransactionState transaction() const override;
     void interrupt() override;

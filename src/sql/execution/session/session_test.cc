@@ -18,22 +18,6 @@ std::shared_ptr<TestingLog> small_log() {
     return log;
 }
 
-TEST_CASE("a text is taken apart into its statements") {
-    TestingSession sql(small_log());
-    auto& session = sql.session();
-    const auto parts = session.split("SELECT 'a;b'; -- none; here\nSELECT $$x;y$$ ;;");
-    REQUIRE(parts.has_value());
-    REQUIRE(parts->size() == 2);
-    CHECK(sql(parts->at(0)) == "a;b\n");
-    CHECK(sql(parts->at(1)) == "x;y\n");
-    CHECK(session.split(" -- nothing\n")->empty());
-    CHECK(session.split("")->empty());
-    const auto wrong = session.split("SELECT 1; SELEC 2");
-    REQUIRE(!wrong.has_value());
-    CHECK(wrong.error().sqlstate == "42601");
-    CHECK(wrong.error().position == 11);
-}
-
 TEST_CASE("parameters have types, and take PostgreSQL's texts") {
     TestingSession sql(small_log());
     const auto statement = sql.session().prepare("SELECT s FROM t WHERE n = $2 AND s = $1");

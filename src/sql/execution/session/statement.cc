@@ -265,7 +265,7 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
     }
     statement->parsed_ = std::move(parser.statements[0]);
     resolve_conflict_constraint(context, *statement->parsed_);
-    check_generated_targets(context, *statement->parsed_);
+    check_unbound_targets(context, *statement->parsed_);
     statement->has_locking_clause_ =
         read_row_locks(context, *statement->parsed_, statement->unlocked_tables_);
     if (!is_transaction && statement->describe_lookup()) return statement;
@@ -510,7 +510,7 @@ std::unique_ptr<contract::Rows> DuckStatement::start(
     // DuckDB materializes all RETURNING rows before it returns the first.
     std::unique_ptr<contract::Rows> rows;
     const auto run_checked = [&] {
-        write_checked(session_, *parsed_, text_, [&] {
+        write_checked(session_, *parsed_, [&] {
             rows.reset();
             rows = start_with(parameters);
         });
@@ -546,7 +546,7 @@ std::unique_ptr<contract::Rows> DuckStatement::start_with_row_ids(
             raise(contract::outdated_definition(again->unlocked_tables_[0]));
         DuckStatement& statement = again ? *again : *this;
         const auto parameters = statement.read(values);
-        write_checked(session_, *statement.parsed_, text_, [&] {
+        write_checked(session_, *statement.parsed_, [&] {
             rows.reset();
             rows = statement.start_with(parameters);
         });

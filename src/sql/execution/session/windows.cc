@@ -12,7 +12,7 @@
 
 #include "base/ascii.h"
 #include "base/joined.h"
-#include "base/sql_lexer.h"
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/statement_walk.h"
@@ -287,10 +287,7 @@ void add_window_functions(duckdb::DatabaseInstance& database) {
 }
 
 bool may_have_windows(std::string_view text) {
-    SqlLexer lexer(text);
-    for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next())
-        if (token.is("tumble") || token.is("hop") || token.is("session")) return true;
-    return false;
+    return mentions_any(text, {"tumble", "hop", "session"});
 }
 
 std::optional<Window> expand_windows(ClientContext& context, duckdb::SQLStatement& statement) {

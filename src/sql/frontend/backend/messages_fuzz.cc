@@ -19,9 +19,6 @@ namespace {
 /// Rejects every statement that needs tables.
 class EmptyEngine final : public contract::Session {
   public:
-    [[nodiscard]] contract::Result<std::vector<std::string>> split(std::string_view text) override {
-        return std::vector{std::string(text)};
-    }
     [[nodiscard]] contract::Result<std::unique_ptr<contract::Statement>> prepare(
         std::string_view /*text*/) override {
         return unexpected(contract::Error{.sqlstate = "42601", .message = "no", .position = 1});

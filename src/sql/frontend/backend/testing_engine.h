@@ -239,9 +239,6 @@ class TestStatement final : public contract::Statement {
 class TestSession final : public contract::Session {
   public:
     explicit TestSession(SharedState& state) : state_(state) {}
-    [[nodiscard]] Result<std::vector<std::string>> split(std::string_view text) override {
-        return std::vector{std::string(text)};
-    }
     [[nodiscard]] Result<std::unique_ptr<contract::Statement>> prepare(
         std::string_view text) override {
         state_.prepared.emplace_back(text);

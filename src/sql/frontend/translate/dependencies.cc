@@ -13,6 +13,7 @@
 
 #include "base/ascii.h"
 #include "base/sql_reader.h"
+#include "base/sql_words.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
@@ -160,7 +161,7 @@ struct ViewReferences {
 
 std::set<std::size_t> column_tokens(std::string_view sql, const std::string& table,
                                     const std::string& column) {
-    if (!ddl::mentions(sql, column)) return {};
+    if (!mentions(sql, column)) return {};
     const PostgresSql query("SELECT " + std::string(sql));
     const auto statement = parse_stored(query);
     const auto starts = locate_column(*statement, table, column);
@@ -187,7 +188,7 @@ bool view_refers_to(const contract::Topic& view, const std::string& table,
     if (view.is_live() && column.empty()) return true;
     const std::string text =
         view.is_live() ? value_or_raise(live::read_definition(view.live.query)).query : view.view;
-    const auto is_mentioned = [&](std::string_view name) { return ddl::mentions(text, name); };
+    const auto is_mentioned = [&](std::string_view name) { return mentions(text, name); };
     if (!is_mentioned(column.empty() ? table : column) &&
         std::ranges::none_of(kTableReaders, is_mentioned))
         return false;

@@ -12,8 +12,8 @@
 #include "base/sqlstate.h"
 #include "builtins/engine/builtin.h"
 #include "builtins/engine/builtin_operators.h"
-#include "builtins/operator_syntax.h"
 #include "builtins/time_units.h"
+#include "statements/parser/placeholders.h"
 #include "translate/row_constructors.h"
 #include "translate/type_modifiers.h"
 
@@ -127,10 +127,10 @@ std::size_t quantify(ParsedPtr& expression, std::string_view text) {
     auto& match = expression->Cast<FunctionExpression>();
     auto* const stand_in =
         match.children.size() == 2 ? as_postgres_call(*match.children[1], text) : nullptr;
-    if (stand_in == nullptr || stand_in->function_name != builtins::kQuantifierPlaceholder ||
+    if (stand_in == nullptr || stand_in->function_name != parser::kQuantifierPlaceholder ||
         stand_in->children.size() != 1)
         return 1;
-    const bool wants_all = builtins::is_word_at(text, location_of(*stand_in), "all");
+    const bool wants_all = parser::is_word_at(text, location_of(*stand_in), "all");
     const std::string matches = "list_transform($2::TEXT[], lambda dlog_pattern: \"" +
                                 match.function_name + "\"($1, dlog_pattern))";
     // One match decides ANY, and one mismatch decides ALL. Otherwise any NULL makes the result
@@ -145,7 +145,7 @@ std::size_t quantify(ParsedPtr& expression, std::string_view text) {
 
 /// DuckDB's parser emits regexp_full_match() for `~`, and wraps it in NOT for `!~`.
 std::size_t translate_match(ParsedPtr& expression, std::string_view text) {
-    const std::string_view sign = builtins::operator_at(text, location_of(*expression));
+    const std::string_view sign = parser::operator_at(text, location_of(*expression));
     if (sign != "~" && sign != "!~") return 0;
     if (expression->GetExpressionType() == duckdb::ExpressionType::OPERATOR_NOT) {
         ParsedPtr& inner = expression->Cast<duckdb::OperatorExpression>().children.at(0);
@@ -162,7 +162,7 @@ std::size_t translate_match(ParsedPtr& expression, std::string_view text) {
 std::size_t translate_like(ParsedPtr& expression, std::string_view text) {
     auto& call = expression->Cast<FunctionExpression>();
     const std::string name = call.function_name;
-    if (builtins::is_word_at(text, location_of(call), "similar")) {
+    if (parser::is_word_at(text, location_of(call), "similar")) {
         ParsedArguments pattern(std::make_move_iterator(call.children.begin() + 1),
                                 std::make_move_iterator(call.children.end()));
         call.children.resize(1);
@@ -186,7 +186,7 @@ std::size_t translate_between(ParsedPtr& expression, std::string_view text) {
     ParsedPtr& inner =
         is_negated ? expression->Cast<duckdb::OperatorExpression>().children.at(0) : expression;
     if (inner->GetExpressionClass() != ExpressionClass::BETWEEN) return 0;
-    const bool is_symmetric = builtins::is_symmetric_at(text, location_of(*expression));
+    const bool is_symmetric = parser::is_symmetric_at(text, location_of(*expression));
     if (const std::size_t growth = translate_row_between(inner, is_symmetric)) return growth;
     if (!is_symmetric) return 0;
     auto& between = inner->Cast<duckdb::BetweenExpression>();
@@ -415,14 +415,13 @@ std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
         take_whole_rows(call, text);
     const std::size_t count = call.children.size();
     if (name == "unnest") translate_unnest(call);
-    if (name == builtins::kOperatorPlaceholder &&
-        builtins::is_word_at(text, location_of(call), "variadic"))
+    if (name == parser::kOperatorPlaceholder &&
+        parser::is_word_at(text, location_of(call), "variadic"))
         reject("VARIADIC is not supported", "Pass the elements as separate arguments.");
-    if (name == builtins::kOperatorPlaceholder)
-        name = builtins::operator_at(text, location_of(call));
+    if (name == parser::kOperatorPlaceholder) name = parser::operator_at(text, location_of(call));
     // The parser takes the schema in pg_dump's OPERATOR(public.<=>) for the operator's name.
     if (call.is_operator && name == "public")
-        name = call.function_name = builtins::operator_at(text, location_of(call));
+        name = call.function_name = parser::operator_at(text, location_of(call));
     if (name == "@?" || name == "@@")
         raise({.sqlstate = sqlstate::kUndefinedFunction,
                .message = "operator does not exist: " + name,
@@ -434,7 +433,7 @@ std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
         return translate_like(expression, text);
     if ((name == "date_part" || name == "extract") && count == 2) {
         const bool is_extract =
-            name == "extract" || builtins::is_word_at(text, location_of(call), "extract");
+            name == "extract" || parser::is_word_at(text, location_of(call), "extract");
         const std::string sql = date_part_formula(*call.children[0], is_extract);
         return apply_formula(expression, sql, std::move(call.children));
     }
@@ -447,7 +446,7 @@ std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
             return apply_formula(expression, formula.sql, std::move(call.children));
     if (is_division(name) && count == 2) {
         // The parser emits // for every /. An explicit // remains DuckDB's integer division.
-        if (name == "//" && builtins::operator_at(text, location_of(call)) != name) name = "/";
+        if (name == "//" && parser::operator_at(text, location_of(call)) != name) name = "/";
     } else if (const Builtin* const builtin = find_builtin(name);
                builtin == nullptr || (builtin->traits & Builtin::kSet) != 0 ||
                (name == "~" && count == 1)) {
@@ -465,7 +464,7 @@ FunctionExpression* as_postgres_call(ParsedExpression& expression, std::string_v
     auto& call = expression.Cast<FunctionExpression>();
     // The parser adds DuckDB's default schema to functions with special syntax, such as EXTRACT.
     const bool is_by_parser = call.schema == DEFAULT_SCHEMA &&
-                              !builtins::is_word_at(text, location_of(call), DEFAULT_SCHEMA);
+                              !parser::is_word_at(text, location_of(call), DEFAULT_SCHEMA);
     const bool is_plain = call.schema.empty() || equal_ignoring_case(call.schema, "pg_catalog");
     return call.catalog.empty() && (is_plain || is_by_parser) ? &call : nullptr;
 }

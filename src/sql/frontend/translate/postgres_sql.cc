@@ -18,11 +18,11 @@
 #include "base/ascii.h"
 #include "base/sql_reader.h"
 #include "builtins/engine/builtin.h"
-#include "builtins/operator_syntax.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
 #include "duck/types/decimals.h"
 #include "duck/types/literals.h"
+#include "statements/parser/placeholders.h"
 #include "translate/chain_limit.h"
 #include "translate/column_names.h"
 #include "translate/expansion_limit.h"
@@ -295,7 +295,7 @@ class Translator {
             visit(select.from_table);
             name_sorted_outputs(select);
             visit_outputs(select.select_list, aliases);
-            visit(select.groups.group_expressions);
+            for (ParsedPtr& key : select.groups.group_expressions) visit(key, Place::kOutput);
             for (ParsedPtr* const condition :
                  {&select.where_clause, &select.having, &select.qualify})
                 visit(*condition, Place::kFilter);
@@ -312,8 +312,9 @@ class Translator {
             visit(*recursive.left, &recursive.aliases);
             visit(*recursive.right);
         }
+        // A set-returning function in a key multiplies the rows, as it does in an output.
         duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(
-            query, [this](ParsedPtr& key) { visit(key); });
+            query, [this](ParsedPtr& key) { visit(key, Place::kOutput); });
         if (query.type == QueryNodeType::SELECT_NODE)
             check_distinct_sets(query.Cast<duckdb::SelectNode>());
         value_tables_.resize(outer_count);
@@ -472,7 +473,7 @@ std::string with_quotes_of(std::string_view parsed, std::string_view text) {
 }  // namespace
 
 PostgresSql::PostgresSql(const std::string& text)
-    : text_(normalized(text)), spelt_(builtins::with_placeholders(text_)) {}
+    : text_(normalized(text)), spelt_(parser::with_placeholders(text_)) {}
 
 std::string PostgresSql::located_text(const duckdb::SQLStatement& statement) const {
     return statement.query.size() > text_.size() ? with_quotes_of(statement.query, text_) : text_;
@@ -483,26 +484,12 @@ void PostgresSql::translate(duckdb::SQLStatement& statement) const {
     Translator(statement.query).visit(statement);
 }
 
-std::vector<std::string> PostgresSql::texts_of(
-    const duckdb::vector<duckdb::unique_ptr<duckdb::SQLStatement>>& statements) const {
-    std::vector<std::string> texts;
-    std::size_t end = 0;
-    for (const auto& statement : statements) {
-        const std::size_t start = for_parser().find(statement->query, end);
-        const bool is_found = start != std::string::npos;
-        if (is_found) end = start + statement->query.size();
-        texts.push_back(is_found ? text_.substr(start, end - start) : statement->query);
-    }
-    return texts;
-}
-
 void PostgresSql::translate(ParsedPtr& expression) const {
     Translator(text_).visit(expression);
 }
 
 bool is_postgres_function(const std::string& name) {
-    return find_builtin(name) != nullptr || has_sql_expansion(name) ||
-           builtins::makes_records(name);
+    return find_builtin(name) != nullptr || has_sql_expansion(name) || parser::makes_records(name);
 }
 
 }  // namespace dlog::duck

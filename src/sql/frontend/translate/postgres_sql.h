@@ -4,7 +4,6 @@
 
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "duck/duckdb.h"
 
@@ -22,9 +21,6 @@ class PostgresSql {
     void translate(duckdb::unique_ptr<duckdb::ParsedExpression>& expression) const;
     /// Returns the user's SQL, adjusted so that the positions in `statement` are valid in it.
     [[nodiscard]] std::string located_text(const duckdb::SQLStatement& statement) const;
-    /// Returns the user's original text for each parsed statement.
-    [[nodiscard]] std::vector<std::string> texts_of(
-        const duckdb::vector<duckdb::unique_ptr<duckdb::SQLStatement>>& statements) const;
 
   private:
     std::string text_;

@@ -19,9 +19,9 @@
 #include "base/sqlstate.h"
 #include "builtins/engine/builtin.h"
 #include "builtins/engine/builtin_operators.h"
-#include "builtins/operator_syntax.h"
 #include "duck/plan_expressions.h"
 #include "duck/sql_trees.h"
+#include "statements/parser/placeholders.h"
 #include "translate/column_names.h"
 
 namespace dlog::duck {
@@ -106,7 +106,7 @@ void select_from_list(TableTree& table, ParsedPtr output) {
 std::vector<std::string_view> declared_types(const duckdb::TableRef& table, std::string_view text) {
     const auto at = table.Cast<TableFunctionRef>().function->GetQueryLocation();
     auto types =
-        builtins::column_definitions_at(text, at.IsValid() ? at.GetIndex() : text.size()).types;
+        parser::column_definitions_at(text, at.IsValid() ? at.GetIndex() : text.size()).types;
     if (std::ranges::all_of(types, &std::string_view::empty)) return {};
     if (types.size() != table.column_name_alias.size() ||
         std::ranges::any_of(types, &std::string_view::empty))
@@ -116,19 +116,25 @@ std::vector<std::string_view> declared_types(const duckdb::TableRef& table, std:
     return types;
 }
 
-/// Returns the cast of `value` to a type as the user has written it.
-ParsedPtr cast_to_declared(ParsedPtr value, std::string_view type) {
-    const std::string sql = "NULL::" + std::string(type);
-    auto parsed = duckdb::Parser::ParseExpressionList(sql);
+/// Returns the cast of NULL to a type as the user has written it.
+ParsedPtr null_of(std::string_view type) {
+    auto parsed = duckdb::Parser::ParseExpressionList("NULL::" + std::string(type));
     if (parsed.size() != 1 || parsed[0]->GetExpressionClass() != ExpressionClass::CAST)
         raise(sqlstate::kSyntaxError, std::string(type) + " is not a valid type");
-    if (value) {
-        parsed[0]->Cast<duckdb::CastExpression>().child = std::move(value);
-        // The parser has put SELECT before the text.
-        translate_expression(parsed[0], "SELECT " + sql);
-    }
-    parsed[0]->SetQueryLocation({});
     return std::move(parsed[0]);
+}
+
+ParsedPtr unlocated(ParsedPtr expression) {
+    expression->SetQueryLocation({});
+    return expression;
+}
+
+ParsedPtr cast_to_declared(ParsedPtr value, std::string_view type) {
+    ParsedPtr cast = null_of(type);
+    cast->Cast<duckdb::CastExpression>().child = std::move(value);
+    // The parser has put SELECT before the text.
+    translate_expression(cast, "SELECT NULL::" + std::string(type));
+    return unlocated(std::move(cast));
 }
 
 /// Translates cypher(...) AS t(a int, b text). The option `declared` tells the function the types,
@@ -141,13 +147,12 @@ void select_declared(TableTree& table, std::span<const std::string_view> types) 
     ParsedArguments models;
     ParsedArguments outputs;
     for (std::size_t i = 0; i < types.size(); ++i) {
-        models.push_back(cast_to_declared(nullptr, types[i]));
+        models.push_back(unlocated(null_of(types[i])));
         outputs.push_back(
             cast_to_declared(column_named(rows->alias, rows->column_name_alias[i]), types[i]));
     }
-    rows->function->Cast<FunctionExpression>().children.push_back(
-        with_alias(duckdb::make_uniq<FunctionExpression>("row", std::move(models)),
-                   builtins::kDeclaredOption));
+    rows->function->Cast<FunctionExpression>().children.push_back(with_alias(
+        duckdb::make_uniq<FunctionExpression>("row", std::move(models)), parser::kDeclaredOption));
     replace_by_select(table, std::move(outputs), std::move(rows));
 }
 
@@ -162,7 +167,7 @@ void select_records(TableTree& table, std::string_view text) {
               call.GetQueryLocation());
     ParsedArguments outputs;
     for (std::size_t i = 0; i < types.size(); ++i) {
-        ParsedPtr cast = cast_to_declared(nullptr, types[i]);
+        ParsedPtr cast = unlocated(null_of(types[i]));
         ParsedPtr model = cast->Copy();
         cast->Cast<duckdb::CastExpression>().child = make_call(
             builtin_name("json_record_field"), column_reference(kRow),
@@ -296,7 +301,7 @@ void check_distinct_sets(duckdb::SelectNode& select) {
 bool translate_table_function(TableTree& table, std::string_view text) {
     ParsedPtr& function = table->Cast<TableFunctionRef>().function;
     if (function->GetExpressionClass() == ExpressionClass::FUNCTION &&
-        builtins::queries_graph(function->Cast<FunctionExpression>().function_name)) {
+        parser::queries_graph(function->Cast<FunctionExpression>().function_name)) {
         if (const auto types = declared_types(*table, text); !types.empty())
             select_declared(table, types);
         return false;
@@ -312,9 +317,9 @@ bool translate_table_function(TableTree& table, std::string_view text) {
     }
     const bool is_scalar =
         find_set(name) == nullptr && (find_builtin(name) != nullptr || has_sql_expansion(name));
-    if (!is_scalar && !is_set(*call) && !builtins::makes_records(name)) return false;
+    if (!is_scalar && !is_set(*call) && !parser::makes_records(name)) return false;
     if (table->alias.empty()) table->alias = name;
-    if (builtins::makes_records(name)) {
+    if (parser::makes_records(name)) {
         select_records(table, text);
     } else if (is_scalar) {
         translate_expression(function, text);

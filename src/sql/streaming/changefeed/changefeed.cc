@@ -7,15 +7,14 @@
 #include <utility>
 
 #include "base/quotes.h"
-#include "base/sql_reader.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/types/json_column.h"
 #include "duck/vectors.h"
-#include "schema/sql_parts.h"
 #include "serde/cdc/event_writer.h"
 #include "serde/cdc/table_format.h"
 #include "statements/live/resume_token.h"
+#include "statements/parser/fragments.h"
 #include "streaming/changefeed/commit_clock.h"
 #include "tables/keyed_rows.h"
 #include "tables/scan_plan.h"
@@ -230,10 +229,8 @@ const std::vector<contract::Field>& change_event_fields() {
 }
 
 void check_changefeed(std::string_view query, const contract::Topic* table) {
-    SqlReader reader(query);
-    if (!reader.take({"select"}) || !reader.take_sign('*') || !reader.take({"from"}) ||
-        !schema::take_relation(reader) || !reader.is_at_end() || table == nullptr ||
-        !table->is_keyed())
+    const auto all = parser::parse_select_all(query);
+    if (!all || !all->is_whole || table == nullptr || !table->is_keyed())
         reject(
             "a changefeed must be SELECT * FROM a table with a PRIMARY KEY, or a materialized view",
             "To filter or join, create a materialized view, and a changefeed of that.");

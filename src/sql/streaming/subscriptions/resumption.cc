@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "base/sql_reader.h"
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
@@ -21,11 +21,7 @@ namespace {
 
 /// Ignores whitespace and comments, which differ between clients.
 std::uint64_t query_fingerprint(const LivePlan& plan) {
-    const std::string text = live::query_text(plan.definition);
-    std::string words;
-    for (SqlReader reader(text); !reader.is_at_end(); reader.skip())
-        words.append(reader.peek().text).append(" ");
-    return live::fingerprint_of(words);
+    return live::fingerprint_of(evenly_spaced(live::query_text(plan.definition)));
 }
 
 std::uint64_t columns_fingerprint(const LivePlan& plan) {

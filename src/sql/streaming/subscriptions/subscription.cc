@@ -4,16 +4,11 @@
 #include <optional>
 #include <utility>
 
-#include "base/ascii.h"
-#include "base/sql_reader.h"
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
-#include "ddl/views.h"
 #include "duck/errors.h"
 #include "duck/types/json_fields.h"
 #include "duck/types/values.h"
 #include "duck/vectors.h"
-#include "schema/sql_parts.h"
 #include "streaming/live_refresh.h"
 #include "streaming/subscriptions/memory_store.h"
 #include "streaming/subscriptions/resumption.h"
@@ -27,13 +22,6 @@ constexpr std::int64_t kAddedMax = 16'384;
 /// within 5 seconds, which leaves room for `kPauseIdleMs`.
 constexpr std::int64_t kHeartbeatMs = 2000;
 
-struct SubscribeCommand {
-    live::Definition definition;
-    bool has_snapshot = true;
-    bool has_progress = false;
-    std::optional<std::string> resume = {};
-};
-
 duckdb::vector<duckdb::LogicalType> types_of(const LivePlan& plan) {
     auto types = plan.types;
     types.insert(types.end(), 2, duckdb::LogicalType::VARCHAR);
@@ -42,7 +30,7 @@ duckdb::vector<duckdb::LogicalType> types_of(const LivePlan& plan) {
 
 class SubscriptionRows final : public contract::Rows {
   public:
-    SubscriptionRows(DuckSession& outer, const SubscribeCommand& asked,
+    SubscriptionRows(DuckSession& outer, const parser::Subscribe& asked,
                      const std::vector<std::string>& names,
                      const duckdb::vector<duckdb::LogicalType>& types, DeepLists deep_lists)
         : session_(outer, outer.state().log),
@@ -255,7 +243,7 @@ class SubscriptionRows final : public contract::Rows {
 
 class Subscription final : public contract::Statement {
   public:
-    Subscription(DuckSession& session, SubscribeCommand asked)
+    Subscription(DuckSession& session, parser::Subscribe asked)
         : session_(session),
           asked_(std::move(asked)),
           deep_lists_(session.state().client != nullptr ? DeepLists::kArrays : DeepLists::kJson) {
@@ -283,91 +271,19 @@ class Subscription final : public contract::Statement {
 
   private:
     DuckSession& session_;
-    const SubscribeCommand asked_;
+    const parser::Subscribe asked_;
     const DeepLists deep_lists_;
     std::vector<std::string> names_;
     duckdb::vector<duckdb::LogicalType> types_;
     std::vector<contract::Column> columns_;
 };
 
-std::optional<bool> take_flag_option(live::NamedValues& given, const std::string& name) {
-    const auto entry = given.extract(name);
-    if (!entry) return std::nullopt;
-    const std::string value = lower_ascii(entry.mapped());
-    if (value != "true" && value != "false")
-        raise(sqlstate::kSyntaxError, "the option " + name + " must be true or false");
-    return value == "true";
-}
-
-/// Returns false if there is no list of options. A later list cannot undo the `progress` and
-/// `resume` that a client library has put before it.
-bool read_options(SqlReader& reader, SubscribeCommand& asked) {
-    SqlReader ahead = reader;
-    const auto text = ahead.take({"with"}) ? schema::take_bracketed(ahead) : std::nullopt;
-    if (!text) return false;
-    live::NamedValues given = value_or_raise(live::parse_named_values(*text));
-    live::Options& options = asked.definition.options;
-    options = value_or_raise(live::take_options(given, options));
-    if (options.skips_errors)
-        reject("a subscription cannot skip records, because it has no table to list them in",
-               "Use TRY or TRY_CAST in the query, or subscribe to a materialized view.");
-    asked.has_snapshot = take_flag_option(given, "snapshot").value_or(asked.has_snapshot);
-    if (const auto token = given.extract("resume"); token && !asked.resume)
-        asked.resume = token.mapped();
-    asked.has_progress |= take_flag_option(given, "progress").value_or(false) || asked.resume;
-    if (!given.empty() || !options.key.empty())
-        raise(sqlstate::kSyntaxError,
-              "SUBSCRIBE has only the options snapshot, progress, resume and idle_timeout");
-    reader = ahead;
-    return true;
-}
-
-SubscribeCommand read_subscription(SqlReader reader) {
-    SubscribeCommand asked{.definition = {.query = ""}};
-    // `stream_sql` and the HTTP endpoint prepend SUBSCRIBE and options, so both may appear twice.
-    while (reader.take({"to"}) || read_options(reader, asked) || reader.take({"subscribe"})) {
-    }
-    std::string query(ddl::rest_of(reader));
-    // As in Materialize, the options may follow a name or a parenthesized query.
-    SqlReader ahead = reader;
-    const auto bracketed = schema::take_bracketed(ahead);
-    const auto table =
-        bracketed || ahead.peek().is("select") ? std::nullopt : schema::take_relation(ahead);
-    if (bracketed || table) read_options(ahead, asked);
-    if ((bracketed || table) && ddl::rest_of(ahead).empty())
-        query = table ? "SELECT * FROM " + ddl::quoted(*table) : std::string(*bracketed);
-    const live::Options options = asked.definition.options;
-    asked.definition = value_or_raise(live::read_definition(query));
-    asked.definition.options = options;
-    if (!asked.definition.target.empty())
-        reject("SUBSCRIBE cannot have INTO", "CREATE CONTINUOUS QUERY writes to a topic.");
-    return asked;
-}
-
 }  // namespace
 
-std::string hint_for_streams(std::string_view text) {
-    for (SqlReader reader(text); !reader.is_at_end(); reader.skip()) {
-        if (reader.take({"create", "stream"}))
-            return "CREATE TABLE without a PRIMARY KEY creates a stream, and CREATE CONTINUOUS "
-                   "QUERY fills one from other streams.";
-        if (reader.take({"window", "tumbling"}) || reader.take({"window", "hopping"}) ||
-            reader.take({"descriptor"}))
-            return "Put the window in GROUP BY: TUMBLE(time, INTERVAL '1' MINUTE), HOP(time, "
-                   "slide, size) or SESSION(time, gap).";
-        if (reader.take({"emit", "changes"}) || reader.take({"emit", "final"}))
-            return "Put SUBSCRIBE before the query to follow its changes.";
-    }
-    return {};
-}
-
 std::unique_ptr<contract::Statement> prepare_subscription(DuckSession& session,
-                                                          const std::string& text) {
-    SqlReader reader(text);
-    if (!reader.take({"subscribe"})) return nullptr;
-    session.expect_no_failure();
+                                                          const parser::Subscribe& command) {
     try {
-        return std::make_unique<Subscription>(session, read_subscription(reader));
+        return std::make_unique<Subscription>(session, command);
     } catch (const std::exception& thrown) {
         // Drop the error position, which refers to SQL that the client has not seen.
         raise(error_from(duckdb::ErrorData(thrown), {}));

@@ -6,21 +6,16 @@
 #pragma once
 
 #include <memory>
-#include <string>
-#include <string_view>
 
 #include "contract/engine.h"
+#include "statements/parser/commands.h"
 
 namespace dlog::duck {
 
 class DuckSession;
 
-/// Returns null for any other kind of statement. Throws on error.
+/// Throws on error.
 std::unique_ptr<contract::Statement> prepare_subscription(DuckSession& session,
-                                                          const std::string& text);
-
-/// For a syntax error caused by another streaming system's syntax, returns a hint with DLog's
-/// equivalent. Otherwise returns an empty string.
-std::string hint_for_streams(std::string_view text);
+                                                          const parser::Subscribe& command);
 
 }  // namespace dlog::duck

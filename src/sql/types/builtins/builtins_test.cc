@@ -1,4 +1,4 @@
-/// Tests this module's limits and the operator placeholders. tests/sql/postgres/functions_test.py
+/// Tests this module's limits. tests/sql/postgres/functions_test.py
 /// compares the results with PostgreSQL's.
 #include <doctest/doctest.h>
 
@@ -8,33 +8,12 @@
 #include "builtins/containment.h"
 #include "builtins/jsonb.h"
 #include "builtins/number_template.h"
-#include "builtins/operator_syntax.h"
 #include "builtins/regexp.h"
 #include "builtins/texts.h"
 #include "builtins/time_template.h"
 
 namespace dlog::builtins {
 namespace {
-
-std::string spelt(std::string_view text) {
-    return with_placeholders(text).value_or("as it is");
-}
-
-TEST_CASE("operators get stand-ins of their own length") {
-    CHECK(spelt("a->'b'->>-1 #> c") == "a` 'b'`  -1 `  c");
-    CHECK(spelt("a ? 'b' AND (a) ?| c") == "a ` 'b' AND (a) `  c");
-    CHECK(spelt("a NOT SIMILAR TO b") == "a NOT LIKE       b");
-    CHECK(spelt("a ILIKE ANY (b) OR a = ANY (b)") == "a ILIKE _q_ (b) OR a = ANY (b)");
-    CHECK(spelt("json_to_record(a) t(b int, c numeric(9, 2))") ==
-          "json_to_record(a) t(b    , c              )");
-    CHECK(operator_at("a->>-1", 1) == "->>");
-    CHECK(operator_at("OPERATOR(pg_catalog.!~) a", 0) == "!~");
-}
-
-TEST_CASE("strings, comments, parameters and lambdas keep their signs") {
-    CHECK(spelt("SELECT '->', \"?\" /* #> */ FROM t WHERE a = ? LIMIT ?") == "as it is");
-    CHECK(spelt("list_filter(a->'b', x -> x->'c')") == "list_filter(a` 'b', x -> x` 'c')");
-}
 
 TEST_CASE("a jsonb has bounded levels and digits") {
     const auto nested = [](std::size_t levels) {
@@ -70,7 +49,6 @@ TEST_CASE("any text is an argument, and a jsonb is read as itself") {
         const std::string pattern = some_text();
         if (const auto jsonb = to_jsonb(text)) REQUIRE(to_jsonb(*jsonb).value() == *jsonb);
         REQUIRE(without_nulls(text).size() <= text.size());
-        REQUIRE(with_placeholders(text).value_or(text).size() == text.size());
         for (const JsonChild& child : children_of(text)) REQUIRE(text.contains(child.value));
         (void)parse_moment(text, pattern);
         (void)format_interval({.months = INT32_MIN, .days = -1, .micros = INT64_MIN}, pattern);

@@ -424,7 +424,7 @@ TEST_CASE("full metadata rejects a change that grows, but not a DROP") {
     CHECK(fits(catalog.change(id, "", Visibility::kDropped)));
 }
 
-/// Issues random requests of every kind, on few names that collide in every way.
+/// Issues random requests of every kind, on few names, so that they often concern the same topic.
 struct RandomCatalog : TestCatalog {
     std::mt19937_64 random;
 

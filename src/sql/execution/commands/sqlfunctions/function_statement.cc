@@ -1,12 +1,10 @@
 #include "commands/sqlfunctions/function_statement.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "base/joined.h"
 #include "base/sqlstate.h"
-#include "commands/ddl_statement.h"
 #include "commands/sqlfunctions/calls.h"
 #include "ddl/dependents.h"
 #include "ddl/relations.h"
@@ -18,9 +16,8 @@
 #include "schema/names.h"
 #include "schema/object.h"
 #include "schema/pipeline.h"
-#include "schema/sql_parts.h"
 #include "session/session.h"
-#include "session/statement.h"
+#include "statements/parser/fragments.h"
 #include "statements/routines/routine.h"
 #include "tables/transaction.h"
 
@@ -33,10 +30,9 @@ using routines::Routine;
 std::string canonical_type(const std::string& type) {
     if (const auto known = pgcatalog::parse_type(type))
         return pgcatalog::type_name(known->oid, -1).value_or(type);
-    SqlReader reader(type);
-    const auto name = schema::take_relation(reader);
-    if (!name || (!reader.is_at_end() && !reader.peek().is_sign('['))) return type;
-    return schema::quoted_name(*name) + (reader.is_at_end() ? "" : "[]");
+    const auto stored = parser::parse_type_name(type);
+    if (!stored || !stored->may_be_stored()) return type;
+    return schema::quoted_name(stored->name) + (stored->dimensions == 0 ? "" : "[]");
 }
 
 std::string signature_of(const Routine& routine) {
@@ -46,79 +42,50 @@ std::string signature_of(const Routine& routine) {
            ')';
 }
 
-/// Parses and executes one statement, after its leading keywords.
+/// Executes one statement.
 class FunctionChange {
   public:
-    FunctionChange(DuckSession& session, ddl::Database& database, const SqlReader& reader)
-        : session_(session), context_(session.context()), database_(database), reader_(reader) {}
+    FunctionChange(DuckSession& session, ddl::Database& database)
+        : session_(session), context_(session.context()), database_(database) {}
 
-    void create() { define(false); }
-    void replace() { define(true); }
-
-    void drop() {
-        const bool is_optional = reader_.take({"if", "exists"});
-        std::vector<std::string> gone;
-        do {
-            if (const auto routine = read_existing(is_optional); routine != overloads_.end()) {
-                overloads_.erase(routine);
-                save(true);
-                gone.push_back(name_);
-            }
-        } while (reader_.take_sign(','));
-        const bool cascades = ddl::take_cascade(reader_);
-        value_or_raise(ddl::expect_end(reader_));
-        for (const std::string& name : gone) drop_callers(name, cascades);
+    void operator()(const parser::CreateFunction& created) {
+        lock(created.name);
+        define(created.routine, created.replaces);
     }
 
-    void alter() {
-        read_existing(false);
-        if (reader_.take({"owner", "to"})) {
-            value_or_raise(ddl::set_owner(database_, topic_, reader_));
-            return value_or_raise(ddl::expect_end(reader_));
+    void operator()(const parser::DropFunctions& drop) {
+        std::vector<std::string> gone;
+        for (const parser::FunctionName& function : drop.functions) {
+            const auto routine = find_existing(function, drop.is_optional);
+            if (routine == overloads_.end()) continue;
+            overloads_.erase(routine);
+            save(true);
+            gone.push_back(name_);
         }
-        if (!reader_.take({"rename", "to"}) || overloads_.size() > 1)
-            reject("only the owner of a function, and its name if it is unique, can be altered",
-                   "Use CREATE OR REPLACE FUNCTION, or drop and create it.");
-        const std::string name = value_or_raise(ddl::read_name(reader_));
-        value_or_raise(ddl::expect_end(reader_));
+        for (const std::string& name : gone) drop_callers(name, drop.cascades);
+    }
+
+    void operator()(const parser::AlterFunction& alter) {
+        find_existing(alter.function, false);
+        if (const auto* const change = std::get_if<parser::SetOwner>(&alter.action))
+            return value_or_raise(ddl::set_owner(database_, topic_, change->owner));
+        if (overloads_.size() > 1)
+            reject("a function with overloads cannot be renamed",
+                   "Drop it, and create it with the new name.");
+        const std::string& name = std::get<parser::Rename>(alter.action).name;
         check_not_builtin(name);
         value_or_raise(ddl::rename_function(database_, topic_, name));
     }
 
-    void comment() {
-        Routine& routine = *read_existing(false);
-        expect(reader_.take({"is"}));
-        const auto text = reader_.take({"null"}) ? "" : schema::take_string(reader_);
-        expect(text.has_value());
-        value_or_raise(ddl::expect_end(reader_));
-        routine.comment = *text;
+    void operator()(const parser::CommentOnFunction& comment) {
+        find_existing(comment.function, false)->comment = comment.text;
         save(true);
     }
 
-    /// DROP FUNCTION also drops a temporary macro.
-    static bool is_temporary_macro(duckdb::ClientContext& context, SqlReader reader) {
-        reader.take({"if", "exists"});
-        const std::string name = ddl::read_relation(reader).value_or("");
-        bool is_found = false;
-        context.RunFunctionInTransaction([&] {
-            using enum duckdb::CatalogType;
-            for (const auto type : {MACRO_ENTRY, TABLE_MACRO_ENTRY})
-                if (duckdb::Catalog::GetCatalog(context, TEMP_CATALOG)
-                        .GetEntry(context, DEFAULT_SCHEMA, {type, name},
-                                  duckdb::OnEntryNotFound::RETURN_NULL))
-                    is_found = true;
-        });
-        return is_found;
-    }
-
   private:
-    void expect(bool is_valid) {
-        if (!is_valid) raise(ddl::syntax_error(reader_).error());
-    }
-
-    /// Reads the name, and locks the function if it exists.
-    void read_name() {
-        name_ = value_or_raise(ddl::read_relation(reader_));
+    /// Locks the function if it exists, and loads its overloads.
+    void lock(const std::string& name) {
+        name_ = name;
         topic_ = value_or_raise(database_.lock(name_ + std::string(names::kFunctionEnding)));
         if (topic_ && topic_->object_kind() != "function")
             raise(sqlstate::kWrongObjectType, "the topic " + topic_->name + " is not a function");
@@ -129,12 +96,13 @@ class FunctionChange {
                              .value_or(std::vector<Routine>(1));
     }
 
-    std::vector<Routine>::iterator read_existing(bool is_optional) {
-        read_name();
+    std::vector<Routine>::iterator find_existing(const parser::FunctionName& wanted,
+                                                 bool is_optional) {
+        lock(wanted.name);
         auto found = overloads_.begin();
         std::string signature;
-        if (reader_.peek().is_sign('(')) {
-            signature = signature_of({value_or_raise(routines::read_parameters(reader_))});
+        if (wanted.parameters) {
+            signature = signature_of({*wanted.parameters});
             found = std::ranges::find(overloads_, signature, signature_of);
         } else if (overloads_.size() > 1) {
             raise(sqlstate::kAmbiguousFunction,
@@ -161,11 +129,7 @@ class FunctionChange {
     }
 
     void resolve_types(Routine& routine) {
-        SqlReader result(routine.result);
-        while (result.take_name() && result.take_sign('.')) {
-        }
-        if (!routine.result.empty() && result.is_at_end() &&
-            !pgcatalog::parse_type(routine.result)) {
+        if (!names::parse_name(routine.result).empty() && !pgcatalog::parse_type(routine.result)) {
             const auto table =
                 value_or_raise(database_.find(SessionScope(context_).full_name(routine.result)));
             if (table && table->object.empty()) {
@@ -182,10 +146,7 @@ class FunctionChange {
         for (routines::Parameter& parameter : routine.parameters) resolve(parameter.type);
     }
 
-    void define(bool replaces) {
-        read_name();
-        Routine routine = value_or_raise(routines::read_routine(reader_));
-        value_or_raise(ddl::expect_end(reader_));
+    void define(Routine routine, bool replaces) {
         check_not_builtin(name_);
         resolve_types(routine);
         std::erase_if(overloads_, [](const Routine& invalid) { return invalid.body.empty(); });
@@ -248,75 +209,32 @@ class FunctionChange {
     DuckSession& session_;
     duckdb::ClientContext& context_;
     ddl::Database& database_;
-    SqlReader reader_;
     std::string name_;
     contract::TopicPtr topic_;
     std::vector<Routine> overloads_;
 };
 
-class FunctionStatement : public contract::Statement {
-  public:
-    using Action = void (FunctionChange::*)();
-
-    /// `rest` is the text after the leading keywords.
-    FunctionStatement(DuckSession& session, std::string_view tag, Action action,
-                      std::string_view rest)
-        : session_(session), tag_(tag), action_(action), rest_(rest) {}
-
-    std::string_view tag() const override { return tag_; }
-    std::span<const contract::Column> parameters() const override { return {}; }
-    std::span<const contract::Column> columns() const override { return {}; }
-
-    contract::Result<std::unique_ptr<contract::Rows>> run(
-        std::span<const std::optional<std::string>> /*values*/) override {
-        const auto done = run_ddl(session_, {.tag = tag_}, [&](ddl::Database& database) {
-            (FunctionChange(session_, database, SqlReader(rest_)).*action_)();
-            return ddl::Done();
-        });
-        if (!done) return std::unexpected(done.error());
-        return std::make_unique<NoRows>(0);
-    }
-
-  private:
-    DuckSession& session_;
-    const std::string_view tag_;
-    const Action action_;
-    const std::string rest_;
-};
-
 }  // namespace
 
-std::unique_ptr<contract::Statement> prepare_function_statement(DuckSession& session,
-                                                                const std::string& text) {
-    SqlReader reader(text);
-    const auto make = [&](std::string_view tag, FunctionStatement::Action action) {
-        session.expect_no_failure();
-        return std::make_unique<FunctionStatement>(session, tag, action, ddl::rest_of(reader));
-    };
-    if (reader.take({"do"}))
-        reject("DO is not supported, because PL/pgSQL is not",
-               "Run the statements of the block directly.");
-    if (reader.take({"alter", "function"})) return make("ALTER FUNCTION", &FunctionChange::alter);
-    if (reader.take({"comment", "on", "function"}))
-        return make("COMMENT", &FunctionChange::comment);
-    if (reader.take({"drop", "function"})) {
-        session.expect_no_failure();
-        if (FunctionChange::is_temporary_macro(session.context(), reader)) return nullptr;
-        return make("DROP FUNCTION", &FunctionChange::drop);
-    }
-    if (!reader.take({"create"})) return nullptr;
-    const bool replaces = reader.take({"or", "replace"});
-    if (reader.take({"function"}))
-        return make("CREATE FUNCTION",
-                    replaces ? &FunctionChange::replace : &FunctionChange::create);
-    if (reader.take({"procedure"}) || reader.take({"aggregate"}))
-        reject("procedures and user-defined aggregates are not supported",
-               "CREATE FUNCTION with LANGUAGE sql stores an expression or a query.");
-    if (reader.take({"trigger"}) || reader.take({"constraint", "trigger"}) ||
-        reader.take({"event", "trigger"}))
-        reject("CREATE TRIGGER is not supported, because PL/pgSQL is not",
-               "Use a default or a generated column, or `dlog trigger` to act after the commit.");
-    return nullptr;
+void run_function_command(DuckSession& session, ddl::Database& database,
+                          const parser::FunctionCommand& command) {
+    std::visit(FunctionChange(session, database), command);
+}
+
+bool drops_temporary_macro(DuckSession& session, const parser::FunctionCommand& command) {
+    const auto* const drop = std::get_if<parser::DropFunctions>(&command);
+    if (drop == nullptr) return false;
+    duckdb::ClientContext& context = session.context();
+    bool is_found = false;
+    context.RunFunctionInTransaction([&] {
+        using enum duckdb::CatalogType;
+        for (const auto type : {MACRO_ENTRY, TABLE_MACRO_ENTRY})
+            if (duckdb::Catalog::GetCatalog(context, TEMP_CATALOG)
+                    .GetEntry(context, DEFAULT_SCHEMA, {type, drop->functions.at(0).name},
+                              duckdb::OnEntryNotFound::RETURN_NULL))
+                is_found = true;
+    });
+    return is_found;
 }
 
 }  // namespace dlog::duck

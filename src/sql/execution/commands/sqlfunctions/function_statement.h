@@ -1,17 +1,18 @@
 /// The statements that define SQL functions.
 #pragma once
 
-#include <memory>
-#include <string>
-
-#include "contract/engine.h"
+#include "ddl/database.h"
+#include "statements/parser/commands.h"
 
 namespace dlog::duck {
 
 class DuckSession;
 
-/// Returns null for other statements. Throws 0A000 for DO, procedures and triggers.
-std::unique_ptr<contract::Statement> prepare_function_statement(DuckSession& session,
-                                                                const std::string& text);
+/// Throws.
+void run_function_command(DuckSession& session, ddl::Database& database,
+                          const parser::FunctionCommand& command);
+/// DROP FUNCTION also drops a temporary macro, which is DuckDB's task.
+[[nodiscard]] bool drops_temporary_macro(DuckSession& session,
+                                         const parser::FunctionCommand& command);
 
 }  // namespace dlog::duck

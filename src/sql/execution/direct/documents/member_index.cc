@@ -27,14 +27,14 @@ constexpr std::int64_t kMemberFewRows = 200;
 /// Each search includes it, so that the cast fails on the same rows as in a scan.
 constexpr std::string_view kIrregularMember = "?";
 
-std::optional<std::string> member_key(std::string_view document, const ddl::MemberPath& path) {
+std::optional<std::string> member_key(std::string_view document, const parser::MemberPath& path) {
     auto value = member_value(document, path);
     if (value && path.integer_bits != 0 && !is_canonical_integer(*value, path.integer_bits))
         value = kIrregularMember;
     return value;
 }
 
-ComputedValue computed_member(const ddl::MemberPath& path, idx_t column) {
+ComputedValue computed_member(const parser::MemberPath& path, idx_t column) {
     std::string name = "member " + std::to_string(column) + ' ' + std::to_string(path.integer_bits);
     for (const std::string& key : path.keys) name += ' ' + std::to_string(key.size()) + ':' + key;
     auto at = [&path, key = std::optional<std::string>()](
@@ -66,12 +66,13 @@ void use_written_rows(duckdb::ClientContext& context, const KeyedTable& table,
 
 }  // namespace
 
-std::optional<std::string> member_index_of(const KeyedTable& table, const ddl::MemberPath& path) {
+std::optional<std::string> member_index_of(const KeyedTable& table,
+                                           const parser::MemberPath& path) {
     if (!path.is_text || !table.ColumnExists(path.column) ||
         !holds_json(table.GetColumn(path.column).Type()))
         return std::nullopt;
     for (const schema::Constraint& index : table.topic()->constraints) {
-        const auto key = ddl::indexed_member(index);
+        const auto key = parser::indexed_member(index);
         if (key && equal_ignoring_case(key->column, path.column) && key->keys == path.keys &&
             key->integer_bits == path.integer_bits)
             return index.name;
@@ -79,7 +80,7 @@ std::optional<std::string> member_index_of(const KeyedTable& table, const ddl::M
     return std::nullopt;
 }
 
-std::optional<std::string> member_value(std::string_view document, const ddl::MemberPath& path) {
+std::optional<std::string> member_value(std::string_view document, const parser::MemberPath& path) {
     if (document.data() == nullptr) return std::nullopt;
     for (const std::string& key : path.keys) {
         const auto member = builtins::member_of(document, key);

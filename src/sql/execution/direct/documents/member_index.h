@@ -9,20 +9,20 @@
 #include <string_view>
 #include <vector>
 
-#include "ddl/member_path.h"
 #include "duck/duckdb.h"
 #include "rowstore/row_lookup.h"
+#include "statements/parser/member_path.h"
 #include "tables/keyed_table.h"
 
 namespace dlog::duck {
 
 /// Returns the name of the table's index on this path, or nothing if it has none.
 [[nodiscard]] std::optional<std::string> member_index_of(const KeyedTable& table,
-                                                         const ddl::MemberPath& path);
+                                                         const parser::MemberPath& path);
 
 /// Returns what the path's operators give for the document, without the cast. Nothing means NULL.
 [[nodiscard]] std::optional<std::string> member_value(std::string_view document,
-                                                      const ddl::MemberPath& path);
+                                                      const parser::MemberPath& path);
 
 /// Whether the text is how an integer of this width is printed.
 [[nodiscard]] bool is_canonical_integer(std::string_view text, int bits);
@@ -30,7 +30,7 @@ namespace dlog::duck {
 struct MemberSearch {
     KeyedTable& table;
     /// It must have an index.
-    const ddl::MemberPath& path;
+    const parser::MemberPath& path;
     /// If the path has a cast, each satisfies `is_canonical_integer`.
     std::vector<std::string> values;
     /// The columns to read, as positions in `KeyedRows::types`.

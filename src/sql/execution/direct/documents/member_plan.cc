@@ -53,7 +53,7 @@ class MemberPlanner {
   private:
     duckdb::unique_ptr<duckdb::LogicalOperator> plan(const Expression& member,
                                                      std::span<const BoundPtr> constants) {
-        ddl::MemberPath path;
+        parser::MemberPath path;
         const auto index = read(member, path) ? member_index_of(data_.table, path) : std::nullopt;
         if (!index) return nullptr;
         MemberSearch search{
@@ -102,8 +102,8 @@ class MemberPlanner {
         return value;
     }
 
-    /// The counterpart of `ddl::read_member_path` for bound expressions.
-    bool read(const Expression& expression, ddl::MemberPath& path) const {
+    /// The counterpart of `parser::parse_member_path` for bound expressions.
+    bool read(const Expression& expression, parser::MemberPath& path) const {
         if (expression.GetExpressionClass() == ExpressionClass::BOUND_COLUMN_REF) {
             const auto& binding = expression.Cast<duckdb::BoundColumnRefExpression>().binding;
             if (binding.table_index != scan_.table_index) return false;
@@ -127,7 +127,7 @@ class MemberPlanner {
         return true;
     }
 
-    bool read_step(const duckdb::BoundFunctionExpression& call, ddl::MemberPath& path) const {
+    bool read_step(const duckdb::BoundFunctionExpression& call, parser::MemberPath& path) const {
         const std::string_view name = plain_name(call.function.name);
         const bool is_list = name == "#>" || name == "#>>";
         // Without the prefix, the operator is DuckDB's own, which reads its operand as a path.

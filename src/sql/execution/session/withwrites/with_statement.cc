@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/ascii.h"
-#include "base/sql_lexer.h"
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "columnstore/result_file.h"
 #include "ddl/syntax.h"
@@ -19,7 +19,7 @@
 #include "session/running_query.h"
 #include "session/session.h"
 #include "session/statement.h"
-#include "session/withwrites/with_clause.h"
+#include "statements/parser/fragments.h"
 #include "tables/catalog.h"
 #include "tables/plan_copies.h"
 #include "tables/written_rows.h"
@@ -112,14 +112,10 @@ void scan_part_rows(duckdb::ClientContext& /*context*/, duckdb::TableFunctionInp
         input.global_state->Cast<PartRowsScan>().position, out);
 }
 
-/// Returns the lowercase identifiers of the SQL, in any role.
-std::set<std::string> identifiers_in(std::string_view sql) {
-    std::set<std::string> names;
-    SqlLexer lexer(sql);
-    for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next())
-        if (token.kind == SqlToken::Kind::kWord || token.kind == SqlToken::Kind::kName)
-            names.insert(lower_ascii(token.value()));
-    return names;
+/// Returns `"name"(columns) AS (query)`.
+std::string defined_as(const parser::WithQuery& named, const std::string& query) {
+    const std::string aliases = named.columns.empty() ? "" : '(' + named.columns + ')';
+    return ddl::quoted(named.name) + aliases + " AS (" + query + ')';
 }
 
 bool has_on_conflict(const WithPart& part) {
@@ -130,7 +126,7 @@ bool has_on_conflict(const WithPart& part) {
 
 class WithStatement : public contract::Statement {
   public:
-    WithStatement(DuckSession& session, std::string text, const WithClause& clause)
+    WithStatement(DuckSession& session, std::string text, const parser::WithWrites& clause)
         : session_(session), text_(std::move(text)) {
         const PartsScope scope(session.context(), parts_);
         for (std::size_t i = 0; i <= clause.queries.size(); ++i) add_part(clause, i);
@@ -174,14 +170,15 @@ class WithStatement : public contract::Statement {
 
   private:
     /// Prepares the WITH query with this index, or the main statement after the last one.
-    void add_part(const WithClause& clause, std::size_t index) {
-        const WithQuery main{.name = "", .body = clause.main, .is_write = true};
-        const WithQuery& query = index < clause.queries.size() ? clause.queries[index] : main;
+    void add_part(const parser::WithWrites& clause, std::size_t index) {
+        const parser::WithQuery main{.name = "", .body = clause.main, .is_write = true};
+        const parser::WithQuery& query =
+            index < clause.queries.size() ? clause.queries[index] : main;
         WithPart part{.name = query.name, .is_run = query.is_write};
         const std::set<std::string> names = identifiers_in(query.body);
         std::vector<std::string> definitions;
         for (std::size_t i = 0; i < clause.queries.size(); ++i) {
-            const WithQuery& other = clause.queries[i];
+            const parser::WithQuery& other = clause.queries[i];
             if (i < index && equal_ignoring_case(other.name, query.name))
                 raise(kDuplicateWithName,
                       "WITH query name " + ddl::quoted(query.name) + " specified more than once");
@@ -192,13 +189,13 @@ class WithStatement : public contract::Statement {
                        "Reorder or rename the WITH queries.");
             if (i >= index) continue;
             part.inputs.push_back(i);
-            definitions.push_back(other.defined_as("SELECT * FROM " + std::string(kWithRowsName) +
-                                                   '(' + std::to_string(i) + ')'));
+            definitions.push_back(defined_as(other, "SELECT * FROM " + std::string(kWithRowsName) +
+                                                        '(' + std::to_string(i) + ')'));
         }
-        part.text = with_definitions(
-            definitions, query.is_write ? std::string(query.body)
+        part.text = parser::with_definitions(
+            definitions, query.is_write ? query.body
                                         : (clause.is_recursive ? "WITH RECURSIVE " : "WITH ") +
-                                              query.defined_as(query.body) + " SELECT * FROM " +
+                                              defined_as(query, query.body) + " SELECT * FROM " +
                                               ddl::quoted(query.name));
         part.statement = prepare_part(part.text);
         add_parameters(part);
@@ -283,8 +280,7 @@ class WithStatement : public contract::Statement {
             else if (part.statement->columns().empty())
                 value_or_raise(part.statement->run(own));
             else
-                write_checked(session_, part.statement->parsed(), part.text,
-                              [&] { keep_rows(part, own); });
+                write_checked(session_, part.statement->parsed(), [&] { keep_rows(part, own); });
         }
         writes.apply();
         return rows;
@@ -310,14 +306,12 @@ class WithStatement : public contract::Statement {
 }  // namespace
 
 std::unique_ptr<contract::Statement> prepare_with_writes(DuckSession& session,
+                                                         const parser::WithWrites& clause,
                                                          const std::string& text) {
-    const auto clause = split_with_clause(text);
-    if (!clause || std::ranges::none_of(clause->queries, &WithQuery::is_write)) return nullptr;
-    session.expect_no_failure();
-    if (clause->queries.size() > kWithQueriesMax)
+    if (clause.queries.size() > kWithQueriesMax)
         raise(sqlstate::kProgramLimitExceeded, "a WITH clause that writes can have at most " +
                                                    std::to_string(kWithQueriesMax) + " queries");
-    return std::make_unique<WithStatement>(session, text, *clause);
+    return std::make_unique<WithStatement>(session, text, clause);
 }
 
 void add_with_rows_function(duckdb::DatabaseInstance& database) {

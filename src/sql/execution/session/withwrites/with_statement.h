@@ -14,13 +14,15 @@
 
 #include "contract/engine.h"
 #include "duck/duckdb.h"
+#include "statements/parser/commands.h"
 
 namespace dlog::duck {
 
 class DuckSession;
 
-/// Returns null unless the statement's top-level WITH clause has a write. Throws.
+/// Throws.
 std::unique_ptr<contract::Statement> prepare_with_writes(DuckSession& session,
+                                                         const parser::WithWrites& clause,
                                                          const std::string& text);
 
 void add_with_rows_function(duckdb::DatabaseInstance& database);

@@ -60,6 +60,8 @@ struct Reference {
 /// Finds the references of one statement or expression, in order. The names of common table
 /// expressions are left out. Every call and cast is listed, whether or not it is built in.
 [[nodiscard]] std::vector<Reference> find_references(std::string_view sql);
+/// Returns the strings of `'name'::regclass` and `CAST('name' AS regclass)`, the last first.
+[[nodiscard]] std::vector<Reference> find_regclass_literals(std::string_view sql);
 
 /// Returns the text with full names. A name that is its own full name stays as it is written. A
 /// function becomes `"staging.total"(...)`, without `kFunctionEnding`. Fails as `Scope::resolve`.

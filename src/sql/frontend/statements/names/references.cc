@@ -11,6 +11,7 @@
 #include "base/ascii.h"
 #include "base/sql_literal.h"
 #include "base/sql_reader.h"
+#include "schema/sql_parts.h"
 #include "statements/names/binding.h"
 
 namespace dlog::names {
@@ -690,6 +691,24 @@ class Scanner {
 
 std::vector<Reference> find_references(std::string_view sql) {
     return Scanner(sql).scan();
+}
+
+std::vector<Reference> find_regclass_literals(std::string_view sql) {
+    std::vector<Reference> literals;
+    for (SqlReader reader(sql); !reader.is_at_end(); reader.skip()) {
+        const SqlToken& token = reader.peek();
+        if (token.kind != SqlToken::Kind::kString) continue;
+        SqlReader ahead = reader;
+        const auto text = schema::take_string(ahead);
+        if (!text || (!ahead.take({"as"}) && !(ahead.take_sign(':') && ahead.take_sign(':'))))
+            continue;
+        if (ahead.take({"pg_catalog"})) ahead.take_sign('.');
+        if (!ahead.peek().is("regclass")) continue;
+        const auto begin = static_cast<std::size_t>(token.text.data() - sql.data());
+        literals.push_back({begin, begin + token.text.size(), parse_name(*text)});
+    }
+    std::ranges::reverse(literals);
+    return literals;
 }
 
 }  // namespace dlog::names

@@ -49,6 +49,11 @@ struct Routine {
 
 /// Reads a parameter list, including its parentheses.
 [[nodiscard]] contract::Result<std::vector<Parameter>> read_parameters(SqlReader& reader);
+[[nodiscard]] inline contract::Result<std::vector<Parameter>> parse_parameters(
+    std::string_view text) {
+    SqlReader reader(text);
+    return read_parameters(reader);
+}
 /// Reads CREATE FUNCTION from its parameter list to its end. Errors: 42601, 42P13, and 0A000 for
 /// what DLog cannot run.
 [[nodiscard]] contract::Result<Routine> read_routine(SqlReader& reader);

@@ -13,6 +13,7 @@
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 
 #include "base/ascii.h"
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "duck/context_link.h"
@@ -154,7 +155,7 @@ std::string generation_version(const contract::Topic& topic, const contract::Fie
     if (!field.is_generated()) return field.domain;
     std::string version = (field.is_stored ? "\tstored " : "\tvirtual ") + field.generation;
     for (const contract::Field& input : topic.fields)
-        if (ddl::mentions(field.generation, input.name))
+        if (mentions(field.generation, input.name))
             version += '\t' + input.name + '\t' + input.member() + '\t' + input.type +
                        input.domain + (input.is_generated() ? "\tgenerated" : "");
     return version;
@@ -181,7 +182,7 @@ GenerationPtr Generation::of(duckdb::ClientContext& context, const contract::Top
     const contract::Field& column = topic.fields.at(field);
     std::string key = column.name + '\t' + column.type + generation_version(topic, column);
     for (std::size_t i = 0; i < topic.fields.size(); ++i)
-        if (ddl::mentions(column.generation, topic.fields[i].name)) key += '\t' + std::to_string(i);
+        if (mentions(column.generation, topic.fields[i].name)) key += '\t' + std::to_string(i);
     const auto cache = context.registered_state->GetOrCreate<GenerationCache>("dlog_generations");
     const std::lock_guard lock(cache->mutex);
     if (cache->by_definition.size() >= GenerationCache::kEntriesMax) cache->by_definition.clear();

@@ -8,7 +8,7 @@
 
 #include "access/tenant.h"
 #include "base/ascii.h"
-#include "base/sql_reader.h"
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
@@ -44,11 +44,10 @@ std::vector<std::string> renamed_columns(const node::TopicView& topic,
     return names;
 }
 
-bool mentions_any(std::string_view sql, const std::vector<std::string>& sorted_names) {
-    for (SqlReader reader(sql); !reader.is_at_end(); reader.skip())
-        if (std::ranges::binary_search(sorted_names, lower_ascii(reader.peek().value())))
-            return true;
-    return false;
+bool names_any(std::string_view sql, const std::vector<std::string>& sorted_names) {
+    return std::ranges::any_of(identifiers_in(sql, true), [&](const std::string& name) {
+        return std::ranges::binary_search(sorted_names, name);
+    });
 }
 
 bool sql_refers_to(std::string_view sql, names::Kind kind, std::string_view name) {
@@ -101,7 +100,7 @@ contract::Result<void> check_hidden_dependents(const NodeLog& log, const node::T
             using enum contract::Privilege;
             return log.is_granted(author, is_type ? kDescribe : kRead, name);
         };
-        return !sql.empty() && (checks_name || mentions_any(sql, columns)) &&
+        return !sql.empty() && (checks_name || names_any(sql, columns)) &&
                sql_refers_to(sql, used_as, written) &&
                std::ranges::all_of(schema::AuthorList(other.descriptor().authors).of(sql), may_use);
     };

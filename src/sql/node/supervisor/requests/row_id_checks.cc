@@ -2,10 +2,10 @@
 
 #include "access/tenant.h"
 #include "base/ascii.h"
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "schema/columns.h"
 #include "schema/live.h"
-#include "schema/sql_parts.h"
 
 namespace dlog::supervisor {
 namespace {
@@ -16,26 +16,21 @@ bool declares_key(std::string_view schema_text) {
 }
 
 /// Whether the query closes windows, or reads the parts of a record that a row store lacks.
-bool relies_on_records(SqlReader query) {
-    for (; !query.is_at_end(); query.skip()) {
-        const std::string name = lower_ascii(query.peek().value());
-        if (name == "_key" || name == "_value" || name == "_headers") return true;
-        if (query.take({"emit", "final"}) || query.take({"emit", "changes", "within"})) return true;
-    }
-    return false;
+bool relies_on_records(std::string_view query) {
+    const std::set<std::string> names = identifiers_in(query, true);
+    return names.contains("_key") || names.contains("_value") || names.contains("_headers") ||
+           has_keywords(query, {"emit", "final"}) ||
+           has_keywords(query, {"emit", "changes", "within"});
 }
 
 /// A materialized view can compute its rows again, but a continuous query cannot. A new PRIMARY KEY
 /// also writes all rows again, which gives them new timestamps.
 bool cannot_follow(const node::TopicView& view, const std::string& topic, bool adds_key) {
     const std::string_view text = view.descriptor().live.query;
-    SqlReader query(schema::split_live_query(text).query);
-    const bool is_continuous = query.take({"into"});
-    if (is_continuous && adds_key &&
-        equal_ignoring_case(schema::take_relation(query).value_or(""), topic))
-        return true;
+    const std::string target = schema::live_target_of(text);
+    if (adds_key && equal_ignoring_case(target, topic)) return true;
     if (!schema::has_input(view.descriptor().live.inputs, topic)) return false;
-    return is_continuous || relies_on_records(query) ||
+    return !target.empty() || relies_on_records(schema::split_live_query(text).query) ||
            (adds_key && lower_ascii(text).contains("timestamp"));
 }
 

@@ -46,10 +46,7 @@ TEST_CASE("a path that selects without end is given up") {
 TEST_CASE("the value of a record is the document as it was given") {
     const auto log = std::make_shared<TestingLog>();
     TestingSession sql(log);
-    const auto statements = sql.session().split("SELECT 1; CREATE DOCUMENTS notes; SELECT 2");
-    REQUIRE(statements.has_value());
-    REQUIRE(statements->size() == 3);
-    CHECK(sql(statements->at(1)) == "");
+    CHECK(sql("CREATE DOCUMENTS notes") == "");
     const std::string document = R"({ "b": 1.50, "a": [ ] })";
     CHECK(sql("INSERT INTO notes VALUES ('k', $1)", {document}) == "");
     const auto records = log->records("notes");

@@ -5,11 +5,12 @@
 #include <utility>
 #include <vector>
 
+#include "base/ascii.h"
 #include "base/quotes.h"
 #include "base/result.h"
-#include "base/sql_reader.h"
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
+#include "base/trim.h"
 #include "duck/errors.h"
 #include "pgcatalog/engine/namespaces/session_scope.h"
 #include "statements/names/binding.h"
@@ -115,7 +116,8 @@ class BoundStatement final : public contract::Statement {
 Result<std::unique_ptr<contract::Statement>> prepare_bound(duckdb::ClientContext& context,
                                                            std::string_view text,
                                                            BindingHooks hooks) {
-    if (SqlReader reader(text); reader.take({"show", "tables"}) && ddl::expect_end(reader)) {
+    if (starts_with_keywords(text, {"show"}) &&
+        trim(lower_ascii(evenly_spaced(text)), " ;") == "show tables") {
         // DuckDB lists topic names, which start with the name of a created database.
         const std::string prefix = names::database_topic(SessionScope(context).database);
         if (!prefix.empty())

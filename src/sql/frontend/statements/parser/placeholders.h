@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-namespace dlog::builtins {
+namespace dlog::parser {
 
 /// Placeholder for `->`, `->>`, `#`, `#>`, `#>>`, `#-`, `?`, `?|`, `?&`, `@?` and VARIADIC.
 inline constexpr std::string_view kOperatorPlaceholder = "`";
@@ -21,7 +21,8 @@ inline constexpr std::string_view kConstraintPlaceholder = "_on_name_";
 /// Returns `nullopt` if the SQL needs no placeholders. In addition to the three above:
 ///
 /// - LIKE replaces SIMILAR TO.
-/// - Spaces replace SYMMETRIC, and the types in `jsonb_to_record(x) AS t(a int)`.
+/// - Spaces replace SYMMETRIC, OVERRIDING SYSTEM VALUE, and the types in `jsonb_to_record(x) AS t(a
+/// int)`.
 /// - A table alias replaces the AS of `AS (a int)`.
 ///
 /// DuckDB's lambda arrow and the parameter marker `?` are left unchanged.
@@ -46,7 +47,7 @@ inline constexpr std::string_view kConstraintPlaceholder = "_on_name_";
 /// The option through which these get a row of NULLs of the declared types.
 inline constexpr const char* kDeclaredOption = "declared";
 
-/// What follows a call in `f(x) AS t(a int, b text)`.
+/// The column definition list of a function call, as in `f(x) AS t(a int, b text)`.
 struct ColumnDefinitions {
     /// Empty if the call has no column list. A column without a type has an empty one.
     std::vector<std::string_view> types = {};
@@ -59,4 +60,4 @@ struct ColumnDefinitions {
 /// The call begins at byte `at`.
 [[nodiscard]] ColumnDefinitions column_definitions_at(std::string_view text, std::size_t at);
 
-}  // namespace dlog::builtins
+}  // namespace dlog::parser

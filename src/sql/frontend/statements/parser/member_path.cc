@@ -1,13 +1,15 @@
-#include "ddl/member_path.h"
+#include "statements/parser/member_path.h"
 
 #include <algorithm>
 #include <ranges>
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/sql_reader.h"
 #include "schema/indexes.h"
+#include "statements/parser/fragments.h"
 
-namespace dlog::ddl {
+namespace dlog::parser {
 namespace {
 
 /// `read_path_term` is recursive, so the nesting depth is limited.
@@ -18,6 +20,22 @@ bool take_signs(SqlReader& reader, std::string_view signs) {
     if (!std::ranges::all_of(signs, [&](char sign) { return ahead.take_sign(sign); })) return false;
     reader = ahead;
     return true;
+}
+
+/// Parses the name of a signed integer type, and returns its width. Returns 0 for another token.
+int read_integer_type(SqlReader& reader) {
+    if (reader.take({"smallint"}) || reader.take({"int2"})) return 16;
+    if (reader.take({"integer"}) || reader.take({"int"}) || reader.take({"int4"})) return 32;
+    return reader.take({"bigint"}) || reader.take({"int8"}) ? 64 : 0;
+}
+
+/// Parses a string literal without a prefix, and an optional `::text`.
+std::optional<std::string> read_text_literal(SqlReader& reader) {
+    const SqlToken token = reader.peek();
+    if (token.kind != SqlToken::Kind::kString || !token.text.starts_with('\'')) return std::nullopt;
+    reader.skip();
+    if (take_signs(reader, "::") && !reader.take({"text"})) return std::nullopt;
+    return token.value();
 }
 
 /// Accepts an array literal of plain words, such as `{owner,email}`. A number could be an array
@@ -80,24 +98,11 @@ bool read_path_term(SqlReader& reader, MemberPath& path, int depth) {
 
 }  // namespace
 
-std::optional<MemberPath> read_member_path(SqlReader& reader) {
+std::optional<MemberPath> parse_member_path(std::string_view text) {
+    SqlReader reader(text);
     MemberPath path;
-    if (!read_path_term(reader, path, 0)) return std::nullopt;
+    if (!read_path_term(reader, path, 0) || !reader.is_at_end()) return std::nullopt;
     return path;
-}
-
-int read_integer_type(SqlReader& reader) {
-    if (reader.take({"smallint"}) || reader.take({"int2"})) return 16;
-    if (reader.take({"integer"}) || reader.take({"int"}) || reader.take({"int4"})) return 32;
-    return reader.take({"bigint"}) || reader.take({"int8"}) ? 64 : 0;
-}
-
-std::optional<std::string> read_text_literal(SqlReader& reader) {
-    const SqlToken token = reader.peek();
-    if (token.kind != SqlToken::Kind::kString || !token.text.starts_with('\'')) return std::nullopt;
-    reader.skip();
-    if (take_signs(reader, "::") && !reader.take({"text"})) return std::nullopt;
-    return token.value();
 }
 
 std::optional<MemberPath> indexed_member(const schema::Constraint& index) {
@@ -105,11 +110,9 @@ std::optional<MemberPath> indexed_member(const schema::Constraint& index) {
     if (index.kind != schema::ConstraintKind::kIndex || !is_plain || !index.condition.empty() ||
         index.keys.empty())
         return std::nullopt;
-    SqlReader reader(index.keys.front());
-    auto path = read_member_path(reader);
-    schema::IndexColumn order;
-    schema::read_index_order(reader, order);
-    return path && path->is_text && reader.is_at_end() ? path : std::nullopt;
+    const IndexKey key = parse_index_key(index.keys.front());
+    auto path = parse_member_path(key.expression);
+    return path && path->is_text && key.operators.empty() ? path : std::nullopt;
 }
 
-}  // namespace dlog::ddl
+}  // namespace dlog::parser

@@ -3,12 +3,12 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
-#include "base/sql_reader.h"
 #include "schema/constraints.h"
 
-namespace dlog::ddl {
+namespace dlog::parser {
 
 /// A member of the JSON document in a column, reached through object keys only.
 struct MemberPath {
@@ -24,13 +24,9 @@ struct MemberPath {
 
 /// Parses a column name followed by any number of `->`, `->>`, `#>` and `#>>` with string literals,
 /// and an optional cast to an integer type. Returns nothing for any other expression.
-[[nodiscard]] std::optional<MemberPath> read_member_path(SqlReader& reader);
-/// Parses the name of a signed integer type, and returns its width. Returns 0 for another token.
-[[nodiscard]] int read_integer_type(SqlReader& reader);
-/// Parses a string literal without a prefix, and an optional `::text`.
-[[nodiscard]] std::optional<std::string> read_text_literal(SqlReader& reader);
+[[nodiscard]] std::optional<MemberPath> parse_member_path(std::string_view text);
 
 /// Returns the first key of a member index. Returns nothing for any other index or constraint.
 [[nodiscard]] std::optional<MemberPath> indexed_member(const schema::Constraint& index);
 
-}  // namespace dlog::ddl
+}  // namespace dlog::parser

@@ -1,4 +1,4 @@
-#include "builtins/operator_syntax.h"
+#include "statements/parser/placeholders.h"
 
 #include <algorithm>
 #include <array>
@@ -9,10 +9,8 @@
 #include "base/sql_lexer.h"
 #include "base/sql_reader.h"
 
-namespace dlog::builtins {
+namespace dlog::parser {
 namespace {
-
-using Kind = SqlToken::Kind;
 
 // PostgreSQL 15 §4.1.3
 constexpr std::string_view kOperatorSigns = "+-*/<>=~!@#%^&|`?";
@@ -25,8 +23,8 @@ bool is_any(const SqlToken& token, std::initializer_list<std::string_view> words
 
 /// Whether a `?` after this token is an operator rather than a parameter.
 bool ends_operand(const SqlToken& token) {
-    if (token.kind == Kind::kSign) return token.is_sign(')') || token.is_sign(']');
-    return token.kind != Kind::kEnd &&
+    if (token.kind == SqlToken::Kind::kSign) return token.is_sign(')') || token.is_sign(']');
+    return token.kind != SqlToken::Kind::kEnd &&
            !is_any(token, {"select", "where",    "and",  "or",    "not",    "when",     "then",
                            "else",   "case",     "like", "ilike", "limit",  "offset",   "between",
                            "by",     "having",   "on",   "from",  "escape", "distinct", "zone",
@@ -52,7 +50,7 @@ bool may_need_stand_ins(std::string_view text) {
         const char c = lower_ascii(text[at]);
         if (c == '#' || c == '?' || c == '~' || (c == '-' && is_here("->")) ||
             (c == 'l' && is_here("like")) || (c == '_' && is_here("_to_record")) ||
-            (c == 'v' && is_here("variadic")) ||
+            (c == 'v' && is_here("variadic")) || (c == 'o' && is_here("overriding")) ||
             (c == 'c' && (is_here("constraint") || is_here("cypher"))) ||
             (c == 's' && (is_here("similar") || is_here("symmetric") || is_here("sparql"))))
             return true;
@@ -83,8 +81,8 @@ class Speller {
             const SqlToken token = reader_.peek();
             reader_.skip();
             const bool was_match = std::exchange(is_after_match_, false);
-            if (token.kind == Kind::kWord) read_word(token, was_match);
-            if (token.kind == Kind::kSign) read_sign(token);
+            if (token.kind == SqlToken::Kind::kWord) read_word(token, was_match);
+            if (token.kind == SqlToken::Kind::kSign) read_sign(token);
             previous_ = token;
         }
         return std::move(result_);
@@ -122,6 +120,10 @@ class Speller {
             if (reader_.take_name())
                 replace({word.text.begin(), name.end()},
                         '(' + std::string(name) + ',' + std::string(kConstraintPlaceholder) + ')');
+        } else if (word.is("overriding") && is_any(next, {"system", "user"})) {
+            reader_.skip();
+            if (const SqlToken last = reader_.peek(); last.is("value"))
+                replace({word.text.begin(), last.text.end()}, "");
         } else if (is_any(word, {"like", "ilike"})) {
             is_after_match_ = true;
         } else if (is_behind_match && next.is_sign('(') && is_any(word, {"any", "some", "all"})) {
@@ -140,7 +142,7 @@ class Speller {
     /// Tells `cypher('g', ...)` from a table of that name with a column list.
     [[nodiscard]] bool opens_with_string() const {
         SqlReader ahead = reader_;
-        return ahead.take_sign('(') && ahead.peek().kind == Kind::kString;
+        return ahead.take_sign('(') && ahead.peek().kind == SqlToken::Kind::kString;
     }
 
     void read_sign(const SqlToken& token) {
@@ -258,4 +260,4 @@ ColumnDefinitions column_definitions_at(std::string_view text, std::size_t at) {
     return found;
 }
 
-}  // namespace dlog::builtins
+}  // namespace dlog::parser

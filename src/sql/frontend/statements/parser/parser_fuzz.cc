@@ -1,0 +1,30 @@
+/// No input may make a parser crash or loop, and the position of an error is within the text.
+#include <cstddef>
+#include <cstdint>
+
+#include "base/assert.h"
+#include "statements/parser/fragments.h"
+#include "statements/parser/lock_clauses.h"
+#include "statements/parser/member_path.h"
+#include "statements/parser/parser.h"
+#include "statements/parser/placeholders.h"
+#include "statements/parser/stars.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    using namespace dlog::parser;
+    const std::string_view text(reinterpret_cast<const char*>(data), size);
+    if (const auto statement = parse(text); !statement)
+        DLOG_ASSERT(statement.error().position <= size + 1, statement.error().position, size);
+    if (const auto spelt = with_placeholders(text)) DLOG_ASSERT(spelt->size() == size, size);
+    (void)guarded_create_type(text);
+    (void)mark_lock_clauses(text);
+    (void)parse_type_name(text);
+    (void)parse_index_key(text);
+    (void)parse_member_path(text);
+    (void)constant_in(text);
+    (void)for_each_star(text, [&](const Star& star) -> dlog::contract::Result<void> {
+        DLOG_ASSERT(star.begin <= star.end && star.end <= size, star.begin, star.end, size);
+        return {};
+    });
+    return 0;
+}

@@ -1,0 +1,31 @@
+#include "statements/parser/placeholders.h"
+
+#include <doctest/doctest.h>
+
+#include <string>
+
+namespace dlog::parser {
+namespace {
+
+std::string spelt(std::string_view text) {
+    return with_placeholders(text).value_or("as it is");
+}
+
+TEST_CASE("operators get stand-ins of their own length") {
+    CHECK(spelt("a->'b'->>-1 #> c") == "a` 'b'`  -1 `  c");
+    CHECK(spelt("a ? 'b' AND (a) ?| c") == "a ` 'b' AND (a) `  c");
+    CHECK(spelt("a NOT SIMILAR TO b") == "a NOT LIKE       b");
+    CHECK(spelt("a ILIKE ANY (b) OR a = ANY (b)") == "a ILIKE _q_ (b) OR a = ANY (b)");
+    CHECK(spelt("json_to_record(a) t(b int, c numeric(9, 2))") ==
+          "json_to_record(a) t(b    , c              )");
+    CHECK(operator_at("a->>-1", 1) == "->>");
+    CHECK(operator_at("OPERATOR(pg_catalog.!~) a", 0) == "!~");
+}
+
+TEST_CASE("strings, comments, parameters and lambdas keep their signs") {
+    CHECK(spelt("SELECT '->', \"?\" /* #> */ FROM t WHERE a = ? LIMIT ?") == "as it is");
+    CHECK(spelt("list_filter(a->'b', x -> x->'c')") == "list_filter(a` 'b', x -> x` 'c')");
+}
+
+}  // namespace
+}  // namespace dlog::parser
