@@ -207,3 +207,65 @@ SELECT n, sum(n) OVER (ORDER BY i RANGE BETWEEN interval '1 day' PRECEDING AND i
 SELECT n, sum(n) OVER (ORDER BY i DESC RANGE BETWEEN interval '1 month' PRECEDING AND CURRENT ROW) FROM spans;
 SELECT n, sum(n) OVER (ORDER BY i RANGE BETWEEN CURRENT ROW AND interval '2 days' FOLLOWING) FROM spans;
 SELECT DISTINCT ON (n) n, generate_series(1, 1) FROM spans;
+
+-- every kind of write respects GENERATED ALWAYS AS IDENTITY
+CREATE TABLE ids (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, n int);
+INSERT INTO ids OVERRIDING SYSTEM VALUE VALUES (7, 1);
+INSERT INTO ids SELECT 8, 1 WHERE false;
+INSERT INTO ids OVERRIDING SYSTEM VALUE VALUES (7, 2) ON CONFLICT (id) DO UPDATE SET id = 9;
+MERGE INTO ids USING t ON ids.n = t.a WHEN NOT MATCHED THEN INSERT VALUES (t.id, t.a);
+MERGE INTO ids USING t ON ids.n = t.a WHEN NOT MATCHED THEN INSERT OVERRIDING SYSTEM VALUE VALUES (t.id, t.a);
+MERGE INTO ids USING t ON ids.n = t.a WHEN MATCHED THEN UPDATE SET id = t.id;
+WITH moved AS (UPDATE ids SET id = 1 RETURNING id) TABLE moved;
+ALTER TABLE ids ALTER n TYPE text USING n || '!';
+ALTER TABLE ids ALTER id DROP NOT NULL;
+ALTER TABLE ids ALTER n DROP IDENTITY;
+ALTER TABLE ids ALTER n SET GENERATED ALWAYS;
+ALTER TABLE u ALTER b ADD GENERATED ALWAYS AS IDENTITY;
+TABLE ids;
+
+-- contradictory clauses of a definition are errors
+CREATE TABLE c (a int DEFAULT 1 DEFAULT 2);
+CREATE TABLE c (a int NULL NOT NULL);
+CREATE TABLE c (a int GENERATED ALWAYS AS IDENTITY GENERATED ALWAYS AS IDENTITY);
+CREATE TABLE c (a serial[]);
+CREATE TABLE c (a serial(5));
+CREATE DOMAIN d AS int DEFAULT 1 DEFAULT 2;
+CREATE DOMAIN d AS int;
+ALTER TYPE d ADD VALUE 'a';
+CREATE SEQUENCE s;
+ALTER TABLE s ADD a int;
+
+-- a definition finds its objects behind qualifiers and temporary tables
+CREATE SCHEMA rows_of;
+CREATE TABLE rows_of.r AS SELECT 1 AS n;
+CREATE FUNCTION first_row() RETURNS rows_of.r LANGUAGE sql AS 'SELECT * FROM rows_of.r';
+SELECT n FROM first_row();
+CREATE TYPE public.hue AS ENUM ('red');
+CREATE TABLE public.painted (n int, h public.hue);
+CREATE TEMP TABLE painted (h int);
+DROP TYPE public.hue CASCADE;
+INSERT INTO public.painted VALUES (1);
+INSERT INTO painted VALUES (2);
+TABLE public.painted UNION ALL TABLE painted;
+
+-- the variance of values that are not finite is NaN
+SELECT var_pop(x), stddev_pop(x), var_samp(x) FROM (VALUES ('inf'::float8)) v(x);
+SELECT a, var_pop(x), stddev(x) FROM (VALUES (1, 1::float8), (1, 'inf'), (2, 'nan'), (3, 1e8 + 3), (3, 1e8 + 7)) v(a, x) GROUP BY a;
+SELECT var_pop(x) FROM (VALUES (1e300::float8), (-1e300)) v(x);
+SELECT id, variance(b::float8) OVER (ORDER BY id) FROM u;
+
+-- lastval follows setval, and DISCARD forgets it
+CREATE SEQUENCE one;
+CREATE SEQUENCE other;
+SELECT nextval('one'), setval('one', 7), setval('other', 9);
+SELECT lastval();
+DISCARD SEQUENCES;
+SELECT lastval();
+SELECT currval('one');
+
+-- sort keys
+SELECT id FROM t ORDER BY id, generate_series(1, 2);
+SELECT id, generate_series(1, 2) FROM t ORDER BY generate_series(1, 2), id;
+SELECT extract(hour FROM date '2020-08-11');
+SELECT date_part('hour', date '2020-08-11');

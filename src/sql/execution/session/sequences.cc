@@ -179,7 +179,8 @@ struct SessionSequences : duckdb::ClientContextState {
     std::mutex mutex;
     /// For currval, by the topic's id or the temporary sequence's name.
     std::map<std::string, std::int64_t> current;
-    std::optional<std::int64_t> last;
+    /// For lastval: the key of the sequence that nextval has advanced last. Empty if there is none.
+    std::string last_key;
 };
 
 /// Returns the transaction's own change if it has created or restarted the sequence, else null.
@@ -229,7 +230,7 @@ class OpenSequence {
             set_own(value);
         }
         remember(numbers.back());
-        session_.last = numbers.back();
+        session_.last_key = key();
     }
 
     void set(SequenceValue value) {
@@ -257,7 +258,7 @@ class OpenSequence {
     }
 
     [[nodiscard]] std::int64_t current() const {
-        const auto found = session_.current.find(topic_ ? topic_->id : name_);
+        const auto found = session_.current.find(key());
         if (found != session_.current.end()) return found->second;
         raise(sqlstate::kObjectNotInPrerequisiteState,
               "currval of sequence " + ddl::quoted(name_) + " is not yet defined in this session");
@@ -267,9 +268,11 @@ class OpenSequence {
     /// Returns the session's log, whose writes take effect immediately instead of at COMMIT.
     [[nodiscard]] contract::Log& log() const { return *SessionState::of(context_)->log; }
 
+    [[nodiscard]] const std::string& key() const { return topic_ ? topic_->id : name_; }
+
     void remember(std::int64_t value) {
         if (session_.current.size() >= kSequencesMax) session_.current.clear();
-        session_.current[topic_ ? topic_->id : name_] = value;
+        session_.current[key()] = value;
     }
 
     void set_own(SequenceValue value) {
@@ -387,10 +390,11 @@ void last_value(duckdb::DataChunk& /*input*/, duckdb::ExpressionState& state,
                 duckdb::Vector& result) {
     SessionSequences& session = SessionSequences::of(state.GetContext());
     const std::lock_guard lock(session.mutex);
-    if (!session.last)
+    const auto last = session.current.find(session.last_key);
+    if (last == session.current.end())
         raise(sqlstate::kObjectNotInPrerequisiteState,
               "lastval is not yet defined in this session");
-    result.Reference(duckdb::Value::BIGINT(*session.last));
+    result.Reference(duckdb::Value::BIGINT(last->second));
 }
 
 /// Binds a name that a statement computes (statements/names/binding.h).
@@ -412,7 +416,7 @@ void note_write(ClientContext& context, duckdb::FunctionModifiedDatabasesInput& 
 
 }  // namespace
 
-// The value of lastval has the empty key.
+// An entry with the empty key follows the one that lastval returns.
 std::optional<std::vector<contract::SavedValue>> DuckSession::save() {
     using enum duckdb::CatalogType;
     bool has_temporary = !state().temporary_sequences.empty();
@@ -426,15 +430,22 @@ std::optional<std::vector<contract::SavedValue>> DuckSession::save() {
     if (has_temporary) return std::nullopt;
     const SessionSequences& sequences = SessionSequences::of(context());
     std::vector<contract::SavedValue> saved;
-    for (const auto& [key, value] : sequences.current) saved.push_back({key, value});
-    if (sequences.last) saved.push_back({"", *sequences.last});
+    for (const auto& [key, value] : sequences.current) {
+        saved.push_back({key, value});
+        if (key == sequences.last_key) saved.push_back({"", 0});
+    }
     return saved;
 }
 
 void DuckSession::restore(std::span<const contract::SavedValue> saved) {
     SessionSequences& sequences = SessionSequences::of(context());
-    for (const auto& [key, value] : saved)
-        (key.empty() ? sequences.last.emplace() : sequences.current[key]) = value;
+    sequences.current.clear();
+    sequences.last_key.clear();
+    for (std::size_t i = 0; i < saved.size(); ++i) {
+        const auto& [key, value] = saved[i];
+        if (!key.empty()) sequences.current[key] = value;
+        if (key.empty() && i > 0) sequences.last_key = saved[i - 1].key;
+    }
 }
 
 void add_sequence_functions(duckdb::DatabaseInstance& database) {

@@ -130,7 +130,12 @@ std::shared_ptr<contract::Statement> Backend::discard_statement(std::string_view
     const SqlToken what = lexer.next();
     // There is no plan cache: statements are planned on every execution.
     if (what.is("plans")) return quiet("DISCARD PLANS", [] { return Done(); });
-    if (what.is("sequences")) return quiet("DISCARD SEQUENCES", [] { return Done(); });
+    if (what.is("sequences")) {
+        return quiet("DISCARD SEQUENCES", [this] {
+            session_->restore({});
+            return Done();
+        });
+    }
     if (what.is("temp") || what.is("temporary")) {
         return quiet("DISCARD TEMP", [this] { return drop_temporary(); });
     }
@@ -142,6 +147,7 @@ std::shared_ptr<contract::Statement> Backend::discard_statement(std::string_view
         }
         statements_.clear();
         portals_.clear();
+        session_->restore({});
         DLOG_TRY(reset_settings());
         DLOG_TRY(follow_settings());
         return drop_temporary();

@@ -62,6 +62,39 @@ struct [[gnu::packed]] Moments {
     }
 };
 
+/// The algorithm of Youngs and Cramer (1971), as in PostgreSQL's `float8_accum`. An input that is
+/// not finite makes the variance NaN.
+struct FloatMoments {
+    double sum;
+    double deviations;  ///< the sum of squared deviations from the mean
+    std::int64_t count;
+
+    void add(double value, std::int64_t rows) {
+        merge({value, std::isfinite(value) ? 0 : std::nan(""), rows});
+    }
+    void merge(const FloatMoments& other) {
+        if (count == 0)
+            *this = other;
+        else if (other.count > 0)
+            *this = merged(other);
+    }
+
+  private:
+    [[nodiscard]] FloatMoments merged(const FloatMoments& other) const {
+        const auto own_count = static_cast<double>(count);
+        const auto other_count = static_cast<double>(other.count);
+        const double gap = sum * other_count - other.sum * own_count;
+        const FloatMoments all{
+            sum + other.sum,
+            deviations + other.deviations +
+                gap * gap / (own_count * other_count * (own_count + other_count)),
+            count + other.count};
+        if (!std::isnan(deviations + other.deviations) && !std::isfinite(all.sum + all.deviations))
+            raise_float_overflow();
+        return all;
+    }
+};
+
 struct InputScale : duckdb::FunctionData {
     explicit InputScale(int digits) : scale(digits) {}
     [[nodiscard]] duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
@@ -126,11 +159,16 @@ struct VarianceOperation : SumOperation {
     static void Finalize(State& state, Output& result, duckdb::AggregateFinalizeData& data) {
         const std::int64_t degrees_of_freedom = state.count - (is_sample ? 1 : 0);
         if (degrees_of_freedom <= 0) return data.ReturnNull();
-        const Quad one = quad_power_of_ten(data.input.bind_data->Cast<InputScale>().scale);
-        const Quad variance =
-            state.squared_deviations() / static_cast<Quad>(degrees_of_freedom) / one / one;
-        result = rounded_decimal(is_deviation ? __builtin_sqrtf128(variance) : variance,
-                                 data.result.GetType());
+        if constexpr (std::is_floating_point_v<Output>) {
+            const double variance = state.deviations / static_cast<double>(degrees_of_freedom);
+            result = is_deviation ? std::sqrt(variance) : variance;
+        } else {
+            const Quad one = quad_power_of_ten(data.input.bind_data->Cast<InputScale>().scale);
+            const Quad variance =
+                state.squared_deviations() / static_cast<Quad>(degrees_of_freedom) / one / one;
+            result = rounded_decimal(is_deviation ? __builtin_sqrtf128(variance) : variance,
+                                     data.result.GetType());
+        }
     }
 };
 // NOLINTEND(readability-identifier-naming)
@@ -172,7 +210,12 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_variance(duckdb::ClientContext& /*
 }
 
 template <bool is_sample, bool is_deviation>
-void add_exact_variance(duckdb::ClientContext& context, const char* name) {
+void define_variance(duckdb::ClientContext& context, const char* name) {
+    AggregateFunction& of_floats = aggregates_named(context, name).at(0);
+    of_floats = AggregateFunction::UnaryAggregate<FloatMoments, double, double,
+                                                  VarianceOperation<is_sample, is_deviation>>(
+        LogicalType::DOUBLE, LogicalType::DOUBLE);
+    of_floats.name = name;
     for (const LogicalTypeId input : {LogicalTypeId::HUGEINT, LogicalTypeId::DECIMAL}) {
         auto function =
             AggregateFunction::UnaryAggregate<Moments, hugeint_t, hugeint_t,
@@ -204,11 +247,11 @@ void define_numeric_aggregates(duckdb::ClientContext& context) {
         }
     }
     for (const char* const name : {"variance", "var_samp"})
-        add_exact_variance<true, false>(context, name);
+        define_variance<true, false>(context, name);
     for (const char* const name : {"stddev", "stddev_samp"})
-        add_exact_variance<true, true>(context, name);
-    add_exact_variance<false, false>(context, "var_pop");
-    add_exact_variance<false, true>(context, "stddev_pop");
+        define_variance<true, true>(context, name);
+    define_variance<false, false>(context, "var_pop");
+    define_variance<false, true>(context, "stddev_pop");
     auto& sums = aggregates_named(context, "sum");
     for (AggregateFunction& sum : sums) {
         if (sum.arguments.at(0).id() == LogicalTypeId::SMALLINT)
