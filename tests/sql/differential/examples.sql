@@ -264,8 +264,10 @@ DISCARD SEQUENCES;
 SELECT lastval();
 SELECT currval('one');
 
--- sort keys
+-- set-returning functions in keys, and the time fields of a date
 SELECT id FROM t ORDER BY id, generate_series(1, 2);
 SELECT id, generate_series(1, 2) FROM t ORDER BY generate_series(1, 2), id;
-SELECT extract(hour FROM date '2020-08-11');
+SELECT ARRAY(SELECT id FROM t ORDER BY generate_series(1, 2), id);
+SELECT generate_series(1, 2), count(*) FROM t GROUP BY generate_series(1, 2);
+SELECT extract(hour FROM date 'infinity');
 SELECT date_part('hour', date '2020-08-11');

@@ -497,6 +497,7 @@ void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
     if (target.empty() || checking_of(context) == Checking::kWaived) return write();
     if (HeldWrites* const held = HeldWrites::of(context)) {
         write();
+        check_generated_targets(context, statement);
         while (auto rows = take_written(context))
             held->hold([&context, rows] { add_written(context, *rows); });
         return;

@@ -73,8 +73,11 @@ void check_generated_targets(duckdb::ClientContext& context,
 
 void check_unbound_targets(duckdb::ClientContext& context, const duckdb::SQLStatement& statement) {
     // Only the binder knows whether the query's columns reach an identity column.
-    if (statement.type == duckdb::StatementType::INSERT_STATEMENT) {
-        const auto& insert = statement.Cast<duckdb::InsertStatement>();
+    const duckdb::SQLStatement& write = statement.type == duckdb::StatementType::EXPLAIN_STATEMENT
+                                            ? *statement.Cast<duckdb::ExplainStatement>().stmt
+                                            : statement;
+    if (write.type == duckdb::StatementType::INSERT_STATEMENT) {
+        const auto& insert = write.Cast<duckdb::InsertStatement>();
         if (insert.columns.empty() && !insert.default_values && !insert.GetValuesList())
             return check_targets(context, statement, {});
     }

@@ -1,4 +1,4 @@
-/// Finds the target of a write if it has generated columns.
+/// Finds the target of a write if it has generated or identity columns.
 #pragma once
 
 #include <string>

@@ -439,6 +439,7 @@ std::optional<std::vector<contract::SavedValue>> DuckSession::save() {
 
 void DuckSession::restore(std::span<const contract::SavedValue> saved) {
     SessionSequences& sequences = SessionSequences::of(context());
+    const std::lock_guard lock(sequences.mutex);
     sequences.current.clear();
     sequences.last_key.clear();
     for (std::size_t i = 0; i < saved.size(); ++i) {

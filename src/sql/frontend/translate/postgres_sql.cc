@@ -142,7 +142,7 @@ class Translator {
         for (ParsedPtr& output : outputs) {
             const std::string name = is_named(output) ? "" : column_name(*output);
             const std::size_t before = change_count_;
-            visit(output, is_array_sort_key(*output) ? Place::kElsewhere : Place::kOutput);
+            visit(output, Place::kOutput);
             has_position = has_position && aliases != nullptr && !may_expand(*output);
             const bool is_changed = change_count_ > before;
             if (name.empty() || name == "regexp_full_match") continue;
@@ -295,7 +295,7 @@ class Translator {
             visit(select.from_table);
             name_sorted_outputs(select);
             visit_outputs(select.select_list, aliases);
-            for (ParsedPtr& key : select.groups.group_expressions) visit(key, Place::kOutput);
+            visit(select.groups.group_expressions);
             for (ParsedPtr* const condition :
                  {&select.where_clause, &select.having, &select.qualify})
                 visit(*condition, Place::kFilter);

@@ -45,10 +45,8 @@ class AssignmentCheck {
 
     void check_action(const duckdb::MergeIntoAction& action) const {
         check_set(action.update_info.get());
-        // DuckDB's INSERT * has no expressions.
-        if (action.action_type == duckdb::MergeActionType::MERGE_INSERT && !action.default_values)
-            check(action.insert_columns,
-                  action.expressions.empty() ? Rows() : Rows(&action.expressions, 1), true);
+        if (action.action_type == duckdb::MergeActionType::MERGE_INSERT)
+            check(action.insert_columns, {&action.expressions, 1}, true);
     }
 
   private:

@@ -65,11 +65,12 @@ void extract_fields(duckdb::DataChunk& input, duckdb::ExpressionState& state,
         call.move_to(row);
         if (call.is_null(0) || call.is_null(1)) return false;
         if (!unit || !has_one_unit) unit = unit_argument(call);
+        if (std::is_integral_v<T> && *unit < TimeUnit::kDay &&
+            call.type(1).id() == LogicalTypeId::DATE)
+            raise_bad_unit(call, sqlstate::kFeatureNotSupported, "not supported");
         const auto field = time_field(call, *unit);
         if (!field && !builtins::is_monotonic(*unit)) return false;
         if constexpr (std::is_integral_v<T>) {
-            if (*unit < TimeUnit::kDay && call.type(1).id() == LogicalTypeId::DATE)
-                raise_bad_unit(call, sqlstate::kFeatureNotSupported, "not supported");
             if (!field)
                 raise(sqlstate::kNumericValueOutOfRange,
                       "cannot extract this field from an infinite date or timestamp",
