@@ -158,8 +158,8 @@ class Node {
     /// times.
     [[nodiscard]] virtual Result<bool> lock(const Lock& lock, bool is_for_transaction,
                                             std::int64_t wait_ms) = 0;
-    /// Returns false if the session does not hold the lock, or holds it only at transaction level.
-    [[nodiscard]] virtual Result<bool> unlock(const Lock& lock) = 0;
+    /// Undoes one `lock`. Returns false if the session does not hold the lock at that level.
+    [[nodiscard]] virtual Result<bool> unlock(const Lock& lock, bool is_for_transaction) = 0;
     /// Releases all transaction-level or all session-level locks. Free if none are held.
     [[nodiscard]] virtual Result<void> unlock_all(bool is_for_transaction) = 0;
     [[nodiscard]] virtual Result<std::vector<SessionLock>> locks() = 0;

@@ -14,6 +14,7 @@
 #include <duckdb/planner/operator/logical_window.hpp>
 #include <vector>
 
+#include "duck/errors.h"
 #include "duck/plan_expressions.h"
 
 namespace dlog::duck {
@@ -95,6 +96,24 @@ void postpone_effects(duckdb::Binder& binder, duckdb::unique_ptr<duckdb::Logical
     plan = std::move(projection);
 }
 
+/// A filter runs for a whole chunk before a LIMIT above it ends the scan, so it would lock rows
+/// that the statement does not return.
+void reject_locks_below_limit(duckdb::LogicalOperator& plan, bool is_limited) {
+    const auto takes_lock = [](const duckdb::Expression& part) {
+        return is_effect(part) && !part.IsScalar() &&
+               part.Cast<duckdb::BoundFunctionExpression>().function.name.contains("advisory");
+    };
+    const bool is_filter = plan.type == Operator::LOGICAL_FILTER;
+    for (const BoundPtr& condition : plan.expressions)
+        if (is_limited && is_filter && has_bound_part(*condition, takes_lock))
+            reject("an advisory lock function cannot be in the WHERE of a query with LIMIT",
+                   "Use FOR UPDATE SKIP LOCKED, or apply the LIMIT in a subquery first.");
+    const bool passes_rows = is_filter || plan.type == Operator::LOGICAL_PROJECTION;
+    for (const auto& child : plan.children)
+        reject_locks_below_limit(
+            *child, plan.type == Operator::LOGICAL_LIMIT || (is_limited && passes_rows));
+}
+
 class EffectPass {
   public:
     /// `is_output` means that the statement returns or writes all columns of `plan`.
@@ -171,6 +190,7 @@ bool has_volatile_call(duckdb::LogicalOperator& plan) {
 }
 
 void keep_side_effects(duckdb::Binder& binder, duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
+    reject_locks_below_limit(*plan, false);
     postpone_effects(binder, plan);
     EffectPass().visit(plan, true);
 }

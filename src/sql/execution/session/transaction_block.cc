@@ -91,10 +91,14 @@ std::string_view TransactionBlock::dispatch(const TransactionCommand& command) {
             expect_open("SAVEPOINT");
             set_savepoint(command.savepoint);
             break;
-        case CommandKind::kRelease:
+        case CommandKind::kRelease: {
             expect_open("RELEASE SAVEPOINT");
-            release(depth_of(command.savepoint));
+            const std::size_t depth = depth_of(command.savepoint);
+            // Unlike other settings, READ ONLY ends with its subtransaction.
+            is_read_only_ = savepoints_[depth].is_read_only;
+            release(depth);
             break;
+        }
         case CommandKind::kRollbackTo:
             expect_open("ROLLBACK TO SAVEPOINT");
             roll_back_to(depth_of(command.savepoint));

@@ -323,7 +323,8 @@ Backend::Done Backend::begin_next_statement(Turn& turn) {
 
 std::size_t Backend::held_bytes() const {
     std::size_t bytes = 0;
-    for (const auto& [name, prepared] : statements_) bytes += name.size() + prepared->text.size();
+    for (const auto& [name, prepared] : statements_)
+        bytes += name.size() + prepared->text.size() + prepared->command.size();
     for (const auto& [name, portal] : portals_) {
         bytes += name.size();
         for (const auto& value : portal->values) bytes += value ? value->size() : 0;
@@ -336,10 +337,10 @@ std::vector<contract::HeldStatement> Backend::list_held(bool wants_cursors) cons
     const auto add = [&](const std::string& name, const Prepared& prepared, CursorOptions cursor) {
         if (name.empty()) return;
         all.push_back({.name = name,
-                       .text = prepared.text,
+                       .text = prepared.command.empty() ? prepared.text : prepared.command,
                        .made_us = prepared.made_us,
                        .parameters = prepared.parameters,
-                       .is_from_sql = prepared.is_from_sql,
+                       .is_from_sql = !prepared.command.empty(),
                        .is_holdable = cursor.is_held,
                        .is_binary = cursor.is_binary,
                        .is_scrollable = cursor.is_scrollable});

@@ -97,7 +97,7 @@ class Backend {
         /// Set if this statement is a FETCH or MOVE. `statement` is then the cursor's query.
         std::optional<Fetch> fetch;
         bool has_binary_rows = false;  ///< It fetches from a BINARY cursor.
-        bool is_from_sql = false;      ///< It was created by SQL PREPARE.
+        std::string command;           ///< the PREPARE that created it; empty for a Parse message
         std::int64_t made_us = 0;      ///< creation time, since the Unix epoch
         std::vector<std::int32_t> declared_types;
         /// Set in a restored session until `find_statement` has prepared the statement again.
@@ -127,6 +127,7 @@ class Backend {
     using PortalPtr = std::shared_ptr<Portal>;
     struct Savepoint {
         std::string name;
+        bool is_read_only = false;
         std::shared_ptr<const wire::Settings::Changes> settings = nullptr;
         std::vector<std::string> portals = {};  ///< sorted names of the portals that were open
         std::size_t bytes = 0;                  ///< size of this and all enclosing savepoints

@@ -287,13 +287,14 @@ contract::Result<std::shared_ptr<contract::Statement>> Backend::prepare_statemen
     if ((*prepared)->copy || (*prepared)->is_local) {
         return unexpected(no_syntax("only statements that read or write rows can be prepared", ""));
     }
-    return quiet("PREPARE", [this, name, kept = *std::move(prepared)]() -> Done {
-        DLOG_TRY(check_new_statement(name, kept->text.size()));
-        auto copy = std::make_shared<Prepared>(*kept);
-        copy->is_from_sql = true;
-        statements_.emplace(name, std::move(copy));
-        return {};
-    });
+    return quiet("PREPARE",
+                 [this, name, command = std::string(text), kept = *std::move(prepared)]() -> Done {
+                     DLOG_TRY(check_new_statement(name, kept->text.size() + command.size()));
+                     auto copy = std::make_shared<Prepared>(*kept);
+                     copy->command = command;
+                     statements_.emplace(name, std::move(copy));
+                     return {};
+                 });
 }
 
 /// EXECUTE name [(value, ...)]

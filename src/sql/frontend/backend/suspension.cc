@@ -46,7 +46,7 @@ Buffer Backend::save(contract::Session& session) {
         descriptions.push_back(one->saved_description.value_or(description_of(one->columns())));
         saved.statements.push_back({as_bytes(name), as_bytes(one->text), one->declared_types,
                                     one->parameters, as_bytes(descriptions.back()),
-                                    one->is_from_sql, one->made_us});
+                                    as_bytes(one->command), one->made_us});
     }
     protocol::Writer writer;
     if (!protocol::write_record(writer, std::variant<SavedSession>(std::move(saved)))) return {};
@@ -75,7 +75,7 @@ bool Backend::restore(contract::Session& session, ByteView state) {
         prepared->declared_types = one.declared_types;
         prepared->parameters = one.parameters;
         prepared->saved_description = as_text(one.description);
-        prepared->is_from_sql = one.is_from_sql;
+        prepared->command = as_text(one.command);
         prepared->made_us = one.made_us;
         statements_.emplace(as_text(one.name), prepared);
     }
@@ -100,7 +100,7 @@ contract::Result<Backend::PreparedPtr> Backend::find_statement(Turn& turn, std::
     // A COPY points into its text, so the object cannot be copied. Nothing else refers to it yet.
     Prepared& fresh = *std::const_pointer_cast<Prepared>(prepared);
     fresh.parameters = saved->parameters;
-    fresh.is_from_sql = saved->is_from_sql;
+    fresh.command = saved->command;
     fresh.made_us = saved->made_us;
     return found->second = prepared;
 }

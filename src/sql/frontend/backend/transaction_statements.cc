@@ -189,7 +189,10 @@ Backend::Done Backend::use_savepoint(const TransactionCommand& command) {
     DLOG_TRY(run_text(*session_, text));
     if (savepoints_.empty()) return {};
     if (command.kind == TransactionCommand::Kind::kRelease) {
+        const bool was_read_only = savepoints_.back().is_read_only;
         savepoints_.pop_back();
+        if (!was_read_only && client_.setting(kReadOnly) == "on")
+            DLOG_TRY(client_.set(kReadOnly, "off", true));
         return {};
     }
     const Savepoint& savepoint = savepoints_.back();
@@ -201,7 +204,7 @@ Backend::Done Backend::use_savepoint(const TransactionCommand& command) {
 }
 
 contract::Result<Backend::Savepoint> Backend::new_savepoint(const std::string& name) {
-    Savepoint savepoint = {.name = name};
+    Savepoint savepoint = {.name = name, .is_read_only = client_.setting(kReadOnly) == "on"};
     wire::Settings::Changes now = client_.changes();
     if (!savepoints_.empty()) {
         savepoint.settings = savepoints_.back().settings;

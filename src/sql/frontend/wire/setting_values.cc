@@ -27,8 +27,12 @@ namespace {
 
 /// Settings fixed at their defaults. Other values would change semantics that the engine cannot
 /// vary.
-constexpr std::array<std::string_view, 5> kFixed = {"array_nulls", "default_with_oids", "role",
+constexpr std::array<std::string_view, 7> kFixed = {"array_nulls",
+                                                    "default_with_oids",
+                                                    "role",
+                                                    "session_replication_role",
                                                     "standard_conforming_strings",
+                                                    "timezone_abbreviations",
                                                     "transform_null_equals"};
 
 struct Unit {
@@ -208,10 +212,12 @@ contract::Result<std::string> checked_value(const SettingInfo& setting, std::str
                                             std::string_view present) {
     DLOG_TRY_ASSIGN(std::string checked, checked_by_type(setting, value, present));
     const bool is_fixed = std::ranges::find(kFixed, setting.name) != kFixed.end();
-    if (!is_fixed || equal_ignoring_case(checked, setting.value)) return checked;
+    // PostgreSQL gives `timezone_abbreviations` its value after it has started.
+    const std::string_view fixed = setting.value.empty() ? "Default" : setting.value;
+    if (!is_fixed || equal_ignoring_case(checked, fixed)) return checked;
     return contract::fail(sqlstate::kCantChangeRuntimeParam,
                           "parameter \"" + std::string(setting.name) + "\" cannot be changed",
-                          "It is always " + std::string(setting.value) + " here.");
+                          "It is always " + std::string(fixed) + " here.");
 }
 
 std::string shown_value(const SettingInfo& setting, std::string_view value) {

@@ -47,8 +47,10 @@ Result<bool> RemoteNode::lock(const contract::Lock& lock, bool is_for_transactio
     return later->is_true;
 }
 
-Result<bool> RemoteNode::unlock(const contract::Lock& lock) {
-    DLOG_TRY_ASSIGN(const auto told, call_node<ipc::Truth>(ipc::lock_as<ipc::ReleaseLock>(lock)));
+Result<bool> RemoteNode::unlock(const contract::Lock& lock, bool is_for_transaction) {
+    auto question = ipc::lock_as<ipc::ReleaseLock>(lock);
+    question.is_for_transaction = is_for_transaction;
+    DLOG_TRY_ASSIGN(const auto told, call_node<ipc::Truth>(question));
     return told.is_true;
 }
 

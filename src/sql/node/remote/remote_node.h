@@ -36,7 +36,7 @@ class RemoteNode final : public contract::Node {
 
     contract::Result<bool> lock(const contract::Lock& lock, bool is_for_transaction,
                                 std::int64_t wait_ms) override;
-    contract::Result<bool> unlock(const contract::Lock& lock) override;
+    contract::Result<bool> unlock(const contract::Lock& lock, bool is_for_transaction) override;
     contract::Result<void> unlock_all(bool is_for_transaction) override;
     contract::Result<std::vector<contract::SessionLock>> locks() override;
     void note_statement(std::string_view text) override;

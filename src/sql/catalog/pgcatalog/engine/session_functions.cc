@@ -16,6 +16,7 @@
 #include "contract/staged_log.h"
 #include "crypto/digest/hash.h"
 #include "duck/errors.h"
+#include "duck/transaction_hooks.h"
 #include "pgcatalog/catalog.h"
 #include "pgcatalog/engine/coordination_functions.h"
 #include "pgcatalog/engine/index_progress.h"
@@ -23,6 +24,7 @@
 #include "pgcatalog/engine/session_catalog.h"
 #include "tables/catalog.h"
 #include "tables/transaction.h"
+#include "tables/undo_log.h"
 
 namespace dlog::duck {
 namespace {
@@ -111,16 +113,20 @@ Value take_lock(const LockForm& form, ClientContext& context, NodeArguments argu
         const std::lock_guard guard(effects->mutex);
         // A restarted statement would otherwise take the lock twice.
         SessionState::of(context)->statement.undo_actions.emplace_back(
-            [&node, lock] { (void)node.unlock(lock); });
+            [&node, lock] { (void)node.unlock(lock, false); });
     }
+    // Without a savepoint, the end of the transaction releases all its locks in one request.
+    const TransactionControl* const block = SessionState::of(context)->block;
+    if (is_taken && form.is_for_transaction && block != nullptr && block->has_savepoints())
+        undo_on_rollback(context, [&node, lock] { (void)node.unlock(lock, true); });
     if (!form.waits) return Value::BOOLEAN(is_taken);
     if (!is_taken) raise(sqlstate::kLockNotAvailable, "canceling statement due to lock timeout");
     return nothing();
 }
 
 Value release_lock(bool is_shared, ClientContext& context, NodeArguments arguments) {
-    const bool had_lock =
-        value_or_raise(node_of(context).unlock(advisory_lock_in(context, arguments, is_shared)));
+    const bool had_lock = value_or_raise(
+        node_of(context).unlock(advisory_lock_in(context, arguments, is_shared), false));
     if (!had_lock)
         warn(context, std::string("you don't own a lock of type ") +
                           (is_shared ? "ShareLock" : "ExclusiveLock"));

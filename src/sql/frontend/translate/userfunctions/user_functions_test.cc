@@ -23,7 +23,7 @@ struct CheckingLog final : TestingLog, Node {
     }
 
     Result<bool> lock(const Lock&, bool, std::int64_t) override { return false; }
-    Result<bool> unlock(const Lock&) override { return false; }
+    Result<bool> unlock(const Lock&, bool) override { return false; }
     Result<std::int64_t> generate(bool, std::int32_t, std::int64_t) override { return 0; }
     Result<std::int64_t> change_lease(const LeaseCall&) override { return 0; }
     Result<void> unlock_all(bool) override { return {}; }

@@ -145,7 +145,8 @@ NodeCalls::ReplyTask NodeCalls::answer(ipc::TakeLock question) {
 NodeCalls::ReplyTask NodeCalls::answer(ipc::ReleaseLock question) {
     const contract::Lock lock = masked(ipc::lock_in(question));
     co_await go_to_locks();
-    const bool had_lock = co_await lane_.services().locks().release(info_.process, lock, false);
+    const bool had_lock =
+        co_await lane_.services().locks().release(info_.process, lock, question.is_for_transaction);
     co_await return_from_locks();
     co_return truth(had_lock);
 }
