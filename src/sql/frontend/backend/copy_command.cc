@@ -1,5 +1,6 @@
 #include "backend/copy_command.h"
 
+#include <algorithm>
 #include <functional>
 #include <set>
 #include <utility>
@@ -27,6 +28,11 @@ class Tokens {
     SqlToken take() { return std::exchange(now_, lexer_.next()); }
     [[nodiscard]] bool take(std::string_view word) {
         if (!now_.is(word)) return false;
+        (void)take();
+        return true;
+    }
+    [[nodiscard]] bool take_sign(char sign) {
+        if (!now_.is_sign(sign)) return false;
         (void)take();
         return true;
     }
@@ -90,32 +96,37 @@ class OptionReader {
     }
 
   private:
-    static std::vector<std::string> listed_names(std::string_view list) {
-        std::vector<std::string> names;
-        for (Tokens tokens(list); tokens.now().kind != SqlToken::Kind::kEnd;)
-            if (const SqlToken token = tokens.take(); token.kind != SqlToken::Kind::kSign)
-                names.push_back(token.value());
-        return names;
-    }
-
-    contract::Result<void> set_forced_nulls(std::string_view list) {
-        const auto listed = listed_names(list);
-        const auto columns = listed_names(command_.columns);
-        if (!command_.is_from_client || listed.empty() || columns.empty())
-            return unexpected(refused("FORCE_NULL needs COPY FROM with a column list",
-                                      "Write COPY t (a, b) FROM STDIN (CSV, FORCE_NULL (b))."));
-        std::set<std::string> names(listed.begin(), listed.end());
-        for (std::size_t at = 0; at < columns.size(); ++at)
-            if (names.erase(columns[at]) > 0) format_.forced_nulls.insert(at);
-        if (names.empty()) return {};
-        return contract::fail(sqlstate::kUndefinedColumn, "FORCE_NULL column \"" + *names.begin() +
-                                                              "\" not referenced by COPY");
+    /// Reads the columns of a FORCE option. The legacy syntax has no parentheses.
+    contract::Result<void> read_forced(const std::string& option, bool is_list) {
+        const bool is_quote = option == "force_quote";
+        if (is_quote == command_.is_from_client)
+            return unexpected(refused("COPY " + option + " is available only using COPY " +
+                                      (is_quote ? "TO" : "FROM")));
+        if (is_quote && tokens_.take_sign('*')) {
+            format_.quotes_all = true;
+            return {};
+        }
+        auto& names = is_quote                 ? format_.forced_quotes
+                      : option == "force_null" ? format_.forced_nulls
+                                               : format_.forced_strings;
+        bool is_valid = !is_list || tokens_.take_sign('(');
+        do {
+            const SqlToken name = tokens_.take();
+            is_valid &= name.kind == SqlToken::Kind::kWord || name.kind == SqlToken::Kind::kName;
+            names.insert(name.value());
+        } while (tokens_.take_sign(','));
+        if (is_valid && (!is_list || tokens_.take_sign(')'))) return {};
+        return contract::fail(sqlstate::kSyntaxError, option + " requires a list of columns");
     }
 
     contract::Result<void> read_one(bool is_list) {
         const SqlToken name = tokens_.take();
         const bool is_format = name.is("csv") || name.is("binary") || name.is("text");
-        const std::string option = is_format ? "format" : name.value();
+        std::string option = is_format ? "format" : name.value();
+        if (!is_list && name.is("force")) {
+            if (tokens_.take("not")) option += "_not";
+            option += '_' + tokens_.take().value();
+        }
         if (!given_.insert(option).second) {
             return unexpected(contract::Error{.sqlstate = sqlstate::kSyntaxError,
                                               .message = "conflicting or redundant options",
@@ -135,7 +146,8 @@ class OptionReader {
                 (void)tokens_.take();
             return {};
         }
-        if (name.is("force_null")) return set_forced_nulls(tokens_.take_parentheses());
+        if (option == "force_quote" || option == "force_null" || option == "force_not_null")
+            return read_forced(option, is_list);
         (void)tokens_.take("as");
         const SqlToken value = tokens_.take();
         if (name.is("null")) {
@@ -148,9 +160,9 @@ class OptionReader {
                            : name.is("escape")  ? &escape_
                                                 : nullptr;
         if (byte == nullptr) {
-            return unexpected(refused(
-                "unknown COPY option \"" + std::string(name.text) + "\"",
-                "Use FORMAT, HEADER, DELIMITER, NULL, QUOTE, ESCAPE, ENCODING or FORCE_NULL."));
+            return unexpected(refused("unknown COPY option \"" + std::string(name.text) + "\"",
+                                      "Use FORMAT, HEADER, DELIMITER, NULL, QUOTE, ESCAPE, "
+                                      "ENCODING, FORCE_QUOTE, FORCE_NULL or FORCE_NOT_NULL."));
         }
         DLOG_TRY_ASSIGN(*byte, one_byte(value, name.text));
         return {};
@@ -196,15 +208,14 @@ class OptionReader {
         if (format_.must_match_header && !command_.is_from_client) {
             return unexpected(refused("cannot use \"match\" with HEADER in COPY TO"));
         }
-        for (const std::string_view option : {"quote", "escape"}) {
+        for (const std::string_view option :
+             {"quote", "escape", "force_quote", "force_null", "force_not_null"}) {
             if (format_.is_csv || !given_.contains(option)) continue;
             return unexpected(
                 refused("COPY " + std::string(option) + " available only in CSV mode"));
         }
         format_.delimiter = delimiter_ != '\0' ? delimiter_ : format_.is_csv ? ',' : '\t';
         format_.escape = escape_ != '\0' ? escape_ : format_.quote;
-        if (!format_.is_csv && !format_.forced_nulls.empty())
-            return unexpected(refused("COPY force null available only in CSV mode"));
         format_.null = null_ ? *std::move(null_) : format_.is_csv ? "" : "\\N";
         return check_signs();
     }
@@ -244,6 +255,15 @@ class OptionReader {
 };
 
 }  // namespace
+
+contract::Result<void> CopyFormat::check_columns(std::span<const contract::Column> columns) const {
+    for (const auto* const names : {&forced_nulls, &forced_strings, &forced_quotes})
+        for (const std::string& name : *names)
+            if (!std::ranges::contains(columns, name, &contract::Column::name))
+                return contract::fail(sqlstate::kInvalidColumnReference,
+                                      "column \"" + name + "\" is not referenced by COPY");
+    return {};
+}
 
 std::string CopyCommand::select() const {
     if (!query.empty()) return std::string(query);

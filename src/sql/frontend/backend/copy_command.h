@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -21,12 +22,21 @@ struct CopyFormat {
     char quote = '"';
     char escape = '"';
     std::string null = "\\N";
-    /// FORCE_NULL: the positions of the columns in which a quoted `null` is NULL too.
-    std::set<std::size_t> forced_nulls = {};
+    /// FORCE_NULL: the columns in which a quoted `null` is NULL too.
+    std::set<std::string> forced_nulls = {};
+    /// FORCE_NOT_NULL: the columns in which an unquoted `null` is a string too.
+    std::set<std::string> forced_strings = {};
+    /// FORCE_QUOTE: the columns in which all values but NULL are quoted.
+    std::set<std::string> forced_quotes = {};
+    bool quotes_all = false;
     /// Overrides the client encoding.
     std::optional<pgtypes::Encoding> encoding = {};
     /// If set, the data is a file in this format, and the options above are ignored.
     std::optional<contract::FileFormat> file = {};
+
+    /// Fails with 42P10 if an option names a column that is not among the copied ones.
+    [[nodiscard]] contract::Result<void> check_columns(
+        std::span<const contract::Column> columns) const;
 };
 
 struct CopyCommand {

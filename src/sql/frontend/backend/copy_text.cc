@@ -39,10 +39,11 @@ void write_escaped(wire::Output& output, std::string_view text, char delimiter) 
     }
 }
 
-void write_csv(wire::Output& output, std::string_view text, const CopyFormat& format) {
+void write_csv(wire::Output& output, std::string_view text, const CopyFormat& format,
+               bool is_forced) {
     const char special[] = {format.delimiter, format.quote, '\n', '\r'};
     const bool needs_quotes =
-        text == format.null || text == kEndMark ||
+        is_forced || text == format.null || text == kEndMark ||
         std::ranges::any_of(special, [&](char c) { return text.contains(c); });
     if (!needs_quotes) {
         output.text(text);
@@ -58,9 +59,10 @@ void write_csv(wire::Output& output, std::string_view text, const CopyFormat& fo
     output.byte(static_cast<std::uint8_t>(format.quote));
 }
 
-void write_value(wire::Output& output, std::string_view text, const CopyFormat& format) {
+void write_value(wire::Output& output, std::string_view text, const CopyFormat& format,
+                 bool is_quoted = false) {
     if (format.is_csv) {
-        write_csv(output, text, format);
+        write_csv(output, text, format, is_quoted);
     } else {
         write_escaped(output, text, format.delimiter);
     }
@@ -116,12 +118,13 @@ contract::Result<void> write_copy_row(wire::Output& output,
             continue;
         }
         append_text(scratch, columns[at], values, row.index, style);
+        const bool is_quoted = format.quotes_all || format.forced_quotes.contains(columns[at].name);
         if (needs_conversion(encoding)) {
             DLOG_TRY_ASSIGN(const std::string text,
                             from_utf8(encoding, as_text(scratch.take().view())));
-            write_value(output, text, format);
+            write_value(output, text, format, is_quoted);
         } else {
-            write_value(output, as_text(scratch.view()), format);
+            write_value(output, as_text(scratch.view()), format, is_quoted);
             scratch.cut(0);
         }
     }
@@ -230,7 +233,7 @@ contract::Result<void> CopyReader::check_header(std::string_view line) const {
 }
 
 void CopyReader::split(std::string_view line, std::vector<Value>& values) const {
-    if (!line.contains(format_.is_csv ? format_.quote : '\\')) {
+    if (format_.forced_strings.empty() && !line.contains(format_.is_csv ? format_.quote : '\\')) {
         split_plain(line, values);
     } else if (format_.is_csv) {
         split_csv(line, values);
@@ -286,8 +289,10 @@ void CopyReader::split_csv(std::string_view line, std::vector<Value>& values) co
                 value += c;
             }
         }
+        const auto& forced = was_quoted ? format_.forced_nulls : format_.forced_strings;
         const bool is_null =
-            value == format_.null && (!was_quoted || format_.forced_nulls.contains(column));
+            value == format_.null &&
+            was_quoted == (column < columns_.size() && forced.contains(columns_[column]));
         values.push_back(is_null ? std::nullopt : Value(std::move(value)));
         if (at >= line.size()) return;
         line.remove_prefix(at + 1);

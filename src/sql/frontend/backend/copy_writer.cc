@@ -66,6 +66,7 @@ contract::Result<std::unique_ptr<CopyWriter>> CopyWriter::begin(contract::Sessio
     if (command.import.empty()) {
         DLOG_TRY_ASSIGN(const auto table, session.prepare(command.select()));
         columns.assign(table->columns().begin(), table->columns().end());
+        DLOG_TRY(command.format.check_columns(columns));
     }
     std::vector<std::string> names;
     for (const contract::Column& column : columns) names.push_back(column.name);

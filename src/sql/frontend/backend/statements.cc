@@ -199,7 +199,7 @@ Backend::Done Backend::prepare_copy(Turn& turn, Prepared& prepared,
         return unexpected(std::move(error));
     }
     prepared.statement = *std::move(statement);
-    return {};
+    return prepared.copy->format.check_columns(prepared.statement->columns());
 }
 
 /// Returns false if the statement needs the engine.
