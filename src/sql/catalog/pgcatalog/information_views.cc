@@ -338,7 +338,7 @@ Rows character_sets(const Catalog& /*catalog*/) {
     return rows;
 }
 
-constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 20> kViews = {{
+constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 22> kViews = {{
     {"schemata", schemata},
     {"tables", tables},
     {"views", views},
@@ -346,8 +346,10 @@ constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 20> 
     {"columns", columns},
     {"column_udt_usage", columns},
     {"domains", domains},
+    {"domain_udt_usage", domains},
     {"element_types", element_types},
     {"routines", routine_rows},
+    {"parameters", parameter_rows},
     {"sequences", standard_sequences},
     {"table_constraints",
      [](const Catalog& catalog) { return standard_constraints(catalog, false); }},

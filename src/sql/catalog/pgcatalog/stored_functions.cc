@@ -5,7 +5,9 @@
 #include "base/joined.h"
 #include "contract/role_oid.h"
 #include "pgcatalog/definitions.h"
+#include "pgcatalog/facts.h"
 #include "pgcatalog/object_names.h"
+#include "pgcatalog/user_types.h"
 #include "schema/names.h"
 #include "statements/names/binding.h"
 
@@ -135,7 +137,7 @@ Rows procedure_rows(const Catalog& catalog) {
     Rows rows(
         "oid proname pronamespace proowner prorows proisstrict proretset provolatile proparallel "
         "pronargs pronargdefaults prorettype proargtypes proallargtypes proargmodes proargnames "
-        "prosrc");
+        "prosrc proleakproof");
     for (const auto& [oid, object, routine, body] : stored_functions(catalog)) {
         Texts modes;
         Texts names;
@@ -152,7 +154,7 @@ Rows procedure_rows(const Catalog& catalog) {
                   result_type(catalog, routine), types_of(catalog, routine.inputs()),
                   has_outputs ? types_of(catalog, routine.parameters) : Cell(),
                   has_outputs ? modes : Cell(), joined(names, "").empty() ? Cell() : names,
-                  routine.is_standard ? "" : body});
+                  routine.is_standard ? "" : body, routine.is_leakproof});
     }
     rows.fill("prolang", kSqlLanguage);
     rows.fill("procost", 100);
@@ -176,6 +178,37 @@ Rows routine_rows(const Catalog& catalog) {
     rows.fill("routine_type", "FUNCTION");
     rows.fill("routine_body external_language", "SQL");
     rows.fill("security_type", "INVOKER");
+    return rows;
+}
+
+Rows parameter_rows(const Catalog& catalog) {
+    Rows rows(
+        "specific_schema specific_name ordinal_position dtd_identifier parameter_mode "
+        "parameter_name data_type udt_schema udt_name parameter_default");
+    for (const auto& [oid, object, routine, body] : stored_functions(catalog)) {
+        int number = 0;
+        for (const Parameter& each : routine.parameters) {
+            const Oid type = parameter_type(catalog, each.type);
+            const Object* const own = user_type(catalog, type);
+            const auto known = find_fact("pg_type", type);
+            const bool is_array = own != nullptr ? own->oid != type : element_of(type) != 0;
+            ++number;
+            rows.add({catalog.schema_name(object->schema), object->name + '_' + std::to_string(oid),
+                      number, std::to_string(number),
+                      each.mode == 'i'   ? "IN"
+                      : each.mode == 'b' ? "INOUT"
+                                         : "OUT",
+                      unless_empty(each.name),
+                      is_array ? "ARRAY" : type_name(type, {}).value_or("USER-DEFINED"),
+                      own != nullptr ? catalog.schema_name(own->schema) : "pg_catalog",
+                      own != nullptr ? Cell((is_array ? "_" : "") + own->name)
+                      : known        ? (*known)["typname"]
+                                     : Cell(),
+                      unless_empty(default_text(catalog.unbind(each.default_value), {type}))});
+        }
+    }
+    rows.fill("specific_catalog", catalog.database_name());
+    rows.fill("is_result as_locator", "NO");
     return rows;
 }
 

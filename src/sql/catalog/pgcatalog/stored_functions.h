@@ -33,9 +33,10 @@ struct StoredFunction {
 [[nodiscard]] std::string definition_of(const Viewer& viewer, const StoredFunction& function);
 [[nodiscard]] std::string signature_of(const Viewer& viewer, const StoredFunction& function);
 
-/// The rows of `pg_proc` and of `information_schema.routines`.
+/// The rows of `pg_proc`, and of `routines` and `parameters` in `information_schema`.
 [[nodiscard]] Rows procedure_rows(const Catalog& catalog);
 [[nodiscard]] Rows routine_rows(const Catalog& catalog);
+[[nodiscard]] Rows parameter_rows(const Catalog& catalog);
 /// Adds the rows of `pg_depend`, by which `pg_dump` orders its output.
 void add_function_dependencies(const Catalog& catalog, Rows& rows);
 

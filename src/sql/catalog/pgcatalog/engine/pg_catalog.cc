@@ -20,6 +20,7 @@
 #include "pgcatalog/engine/session_catalog.h"
 #include "pgcatalog/facts.h"
 #include "tables/plan_copies.h"
+#include "translate/allow_list.h"
 
 namespace dlog::duck {
 namespace {
@@ -50,7 +51,7 @@ constexpr std::string_view kColumnGrants = R"(SELECT 'dlog' AS grantor, grantee,
     FROM dlog_table_grants() JOIN information_schema.columns USING (table_schema, table_name)
     WHERE privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'REFERENCES'))";
 
-constexpr std::array<Derived, 20> kDerived = {{
+constexpr std::array<Derived, 23> kDerived = {{
     {"pg_settings", "pg_show_all_settings"},
     {"pg_prepared_statements", "pg_prepared_statement"},
     {"pg_cursors", "pg_cursor"},
@@ -62,6 +63,10 @@ constexpr std::array<Derived, 20> kDerived = {{
         tuples_total AS blocks_total, tuples_done AS blocks_done, tuples_total, tuples_done,
         0 AS partitions_total, 0 AS partitions_done
         FROM dlog_index_builds(), pg_catalog.pg_database WHERE datname = current_database())"},
+    {"pg_sequences", "dlog_roles", R"(SELECT * EXCLUDE (name) REPLACE (CASE
+        WHEN has_sequence_privilege(name, 'SELECT') THEN pg_sequence_last_value(name)
+        END AS last_value) FROM (SELECT *, "pg:quote_ident"(schemaname) || '.' ||
+        "pg:quote_ident"(sequencename) AS name FROM dlog_catalog('pg_catalog', 'pg_sequences')))"},
     {"pg_roles", "dlog_roles"},
     {"pg_authid", "dlog_roles", "SELECT * EXCLUDE (rolconfig) FROM dlog_roles()"},
     {"pg_user", "dlog_roles", kUsers},
@@ -84,7 +89,24 @@ constexpr std::array<Derived, 20> kDerived = {{
     {"role_table_grants", "dlog_table_grants", kTableGrants},
     {"column_privileges", "dlog_table_grants", kColumnGrants},
     {"role_column_grants", "dlog_table_grants", kColumnGrants},
+    {"column_domain_usage", kScan, R"(SELECT domain_catalog, domain_schema, domain_name,
+        table_catalog, table_schema, table_name, column_name FROM information_schema.columns
+        WHERE domain_name IS NOT NULL)"},
+    {"domain_constraints", kScan, R"(SELECT current_database() AS constraint_catalog,
+        nspname AS constraint_schema, conname AS constraint_name,
+        current_database() AS domain_catalog, nspname AS domain_schema, typname AS domain_name,
+        'NO' AS is_deferrable, 'NO' AS initially_deferred FROM pg_catalog.pg_constraint
+        JOIN pg_catalog.pg_type t ON t.oid = contypid
+        JOIN pg_catalog.pg_namespace n ON n.oid = typnamespace)"},
 }};
+
+/// The views of `information_schema` whose rows are not computed, although DLog has such objects.
+constexpr std::string_view kUnsupportedViews[] = {
+    "column_column_usage data_type_privileges foreign_data_wrappers foreign_servers "
+    "foreign_table_options foreign_tables role_routine_grants role_udt_grants role_usage_grants "
+    "routine_column_usage routine_privileges routine_routine_usage routine_table_usage "
+    "sql_features sql_implementation_info sql_parts sql_sizing udt_privileges usage_privileges "
+    "view_column_usage view_routine_usage"};
 
 const Derived* derived_of(const Relation& table) {
     const auto* const found = std::ranges::find(kDerived, table.name, &Derived::name);
@@ -169,6 +191,8 @@ duckdb::unique_ptr<duckdb::NodeStatistics> estimate_relation_rows(
 duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_scan(
     duckdb::ClientContext& context, duckdb::TableFunctionInitInput& input) {
     const Relation& table = input.bind_data->Cast<Scanned>().table;
+    if (is_listed(kUnsupportedViews, table.name))
+        reject("information_schema." + table.name + " is not supported", "Query pg_catalog.");
     auto state = duckdb::make_uniq<ScanState>();
     state->catalog = SessionCatalog::of(context);
     state->parts = {&pgcatalog::fixed_rows(table.name), &state->catalog->rows(table)};

@@ -1,7 +1,10 @@
 #include "commands/sqlfunctions/calls.h"
 
 #include <algorithm>
+#include <atomic>
 #include <map>
+#include <set>
+#include <span>
 #include <utility>
 
 #include <duckdb/catalog/catalog_entry/scalar_function_catalog_entry.hpp>
@@ -15,6 +18,7 @@
 #include <duckdb/planner/binder.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 #include <duckdb/planner/expression/bound_subquery_expression.hpp>
+#include <duckdb/planner/planner_extension.hpp>
 
 #include "base/parse_number.h"
 #include "base/sqlstate.h"
@@ -81,6 +85,8 @@ struct LoadedFunction {
     std::size_t argument_copies = 1;
     /// The largest `argument_copies` of the functions that it calls, or 0 if it calls none.
     std::size_t callee_copies = 0;
+    /// The tables that its VOLATILE overloads read, with their catalogs.
+    std::set<std::string> volatile_reads;
 };
 
 /// The functions of the current statement. The binder refers to entries without owning them.
@@ -98,6 +104,7 @@ struct LoadedFunctions : duckdb::ClientContextState {
     void clear() {
         if (!callers.empty()) return;
         by_definition.clear();
+        volatile_reads.clear();
         node_count = caller_node_count = 0;
     }
     /// After an error the binder still binds the other operands, so all later calls must fail too.
@@ -112,7 +119,73 @@ struct LoadedFunctions : duckdb::ClientContextState {
     std::size_t node_count = 0;
     /// The largest body that calls a function. It may be that call's argument.
     std::size_t caller_node_count = 0;
+    /// The `LoadedFunction::volatile_reads` of the functions that the statement calls.
+    std::set<std::string> volatile_reads;
 };
+
+// ---- Writes
+
+std::string name_with_catalog(duckdb::CatalogEntry& table) {
+    return table.ParentCatalog().GetName() + '.' + table.name;
+}
+
+duckdb::TableCatalogEntry* table_written_by(duckdb::LogicalOperator& plan) {
+    switch (plan.type) {
+        case Operator::LOGICAL_INSERT:
+            return &plan.Cast<duckdb::LogicalInsert>().table;
+        case Operator::LOGICAL_UPDATE:
+            return &plan.Cast<duckdb::LogicalUpdate>().table;
+        case Operator::LOGICAL_DELETE:
+            return &plan.Cast<duckdb::LogicalDelete>().table;
+        case Operator::LOGICAL_MERGE_INTO:
+            return &plan.Cast<duckdb::LogicalMergeInto>().table;
+        default:
+            return nullptr;
+    }
+}
+
+/// In PostgreSQL, a VOLATILE function sees the rows that its statement has already written
+/// (§38.7). Here it cannot, so a write to a table that such a function reads fails at its second
+/// row.
+void limit_writes_to_one_row(duckdb::LogicalOperator& plan, const std::set<std::string>& tables) {
+    for (const auto& child : plan.children) limit_writes_to_one_row(*child, tables);
+    duckdb::TableCatalogEntry* const table = table_written_by(plan);
+    if (table == nullptr || plan.children.empty() || !tables.contains(name_with_catalog(*table)))
+        return;
+    const auto count = std::make_shared<std::atomic<std::size_t>>();
+    duckdb::ScalarFunction check(
+        "dlog_one_row", {}, duckdb::LogicalType::BOOLEAN,
+        [count](duckdb::DataChunk& rows, duckdb::ExpressionState&, duckdb::Vector& result) {
+            if ((*count += rows.size()) > 1)
+                reject(
+                    "a statement cannot write several rows of a table that one of its VOLATILE "
+                    "functions reads",
+                    "Declare the function STABLE if it need not see the statement's own changes.");
+            result.Reference(duckdb::Value::BOOLEAN(true));
+        });
+    check.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
+    check.SetVolatile();
+    // The planning of a write expects a projection as its input.
+    auto& written = plan.children[0];
+    auto& input = written->type == Operator::LOGICAL_PROJECTION ? written->children[0] : written;
+    // The arguments keep the optimizer from moving the filter below a join.
+    input->ResolveOperatorTypes();
+    check.arguments = input->types;
+    BoundArguments columns;
+    for (const duckdb::ColumnBinding& column : input->GetColumnBindings())
+        columns.push_back(duckdb::make_uniq<duckdb::BoundColumnRefExpression>(
+            input->types[columns.size()], column));
+    auto filter =
+        duckdb::make_uniq<duckdb::LogicalFilter>(duckdb::make_uniq<duckdb::BoundFunctionExpression>(
+            duckdb::LogicalType::BOOLEAN, std::move(check), std::move(columns), nullptr));
+    filter->AddChild(std::move(input));
+    input = std::move(filter);
+}
+
+void check_volatile_reads(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& statement) {
+    const auto tables = std::exchange(LoadedFunctions::of(input.context).volatile_reads, {});
+    if (!tables.empty() && statement.plan) limit_writes_to_one_row(*statement.plan, tables);
+}
 
 // ---- Arguments
 
@@ -424,6 +497,22 @@ void keep_first_row(duckdb::QueryNode& query) {
     limit = limit ? expression_of("least($1, 1)", {limit.get()}) : expression_of("1");
 }
 
+/// PostgreSQL converts a result by an assignment cast, which never parses a text.
+void check_result_types(const duckdb::BoundStatement& query,
+                        std::span<const duckdb::LogicalType> declared) {
+    if (query.types.size() != declared.size())
+        raise("42P13", "return type mismatch: the function is declared to return " +
+                           std::to_string(declared.size()) + " columns, but its query has " +
+                           std::to_string(query.types.size()));
+    for (std::size_t i = 0; i < declared.size(); ++i) {
+        const duckdb::LogicalType& type = declared[i];
+        if (query.types[i] == duckdb::LogicalType::VARCHAR && !type.HasAlias() &&
+            (type.IsNumeric() || type.IsTemporal() || type == duckdb::LogicalType::BOOLEAN))
+            raise("42P13", "return type mismatch: the function is declared to return " +
+                               type.ToString() + ", but its query returns text");
+    }
+}
+
 /// Implements step 1, and decides whether the body is inlined.
 void check_function(duckdb::ClientContext& context, const contract::Topic& topic,
                     FunctionBody& body, LoadedFunction& loaded) {
@@ -442,6 +531,8 @@ void check_function(duckdb::ClientContext& context, const contract::Topic& topic
         is_volatile = false;
         const auto binder = duckdb::Binder::CreateBinder(context);
         binder->SetCatalogLookupCallback([&](duckdb::CatalogEntry& entry) {
+            if (entry.type == CatalogType::TABLE_ENTRY && body.routine.volatility == 'v')
+                loaded.volatile_reads.insert(name_with_catalog(entry));
             // `forbid_side_effects` rejects all other volatile functions.
             is_volatile |= entry.type == CatalogType::SCALAR_FUNCTION_ENTRY &&
                            (entry.name.contains("random") || entry.name.contains("uuid")) &&
@@ -453,14 +544,11 @@ void check_function(duckdb::ClientContext& context, const contract::Topic& topic
         limit_to_authors(*binder, topic.name, schema::AuthorList(topic.authors).of(topic.object));
         return bind_alone(*binder, query);
     };
-    bind(*check);
+    const auto types = bind(*check).types;
     const auto query = statement_of(body.query->node->Copy());
     substitute(*query, nulls);
     const duckdb::BoundStatement bound = bind(*query->node);
-    if (bound.types.size() != body.outputs.size())
-        raise("42P13", "return type mismatch: the function is declared to return " +
-                           std::to_string(body.outputs.size()) + " columns, but its query has " +
-                           std::to_string(bound.types.size()));
+    check_result_types(bound, std::span(types).last(body.outputs.size()));
     if (body.routine.returns_set) return;
     const duckdb::SelectNode* const select = as_plain_select(*body.query->node);
     std::size_t copies = std::max<std::size_t>(loaded.callee_copies, 1);
@@ -582,6 +670,7 @@ duckdb::CatalogEntry* find_sql_function(duckdb::ClientContext& context,
         std::size_t& copies = state.callers.back().second->callee_copies;
         copies = std::max(copies, loaded.argument_copies);
     }
+    state.volatile_reads.insert_range(loaded.volatile_reads);
     state.charge(loaded.node_count + loaded.argument_copies * state.caller_node_count);
     return (type == CatalogType::TABLE_FUNCTION_ENTRY ? loaded.table : loaded.scalar).get();
 }
@@ -594,7 +683,9 @@ bool is_builtin_function(duckdb::ClientContext& context, const std::string& name
 }
 
 void reset_expansion_limit(duckdb::ClientContext& context) {
-    LoadedFunctions::of(context).node_count = 0;
+    LoadedFunctions& state = LoadedFunctions::of(context);
+    state.node_count = 0;
+    state.volatile_reads.clear();
 }
 
 void check_sql_function(duckdb::ClientContext& context, const std::string& name) {
@@ -608,6 +699,9 @@ void add_sql_functions(duckdb::DatabaseInstance& database) {
     duckdb::TableFunction body(kBodyFunction, {}, nullptr, nullptr);
     body.bind_replace = bind_function_body;
     add_table_function(database, std::move(body));
+    duckdb::PlannerExtension extension;
+    extension.post_bind_function = check_volatile_reads;
+    duckdb::PlannerExtension::Register(duckdb::DBConfig::GetConfig(database), std::move(extension));
     using enum duckdb::LogicalTypeId;
     const duckdb::Connection connection(database);
     duckdb::ClientContext& context = *connection.context;

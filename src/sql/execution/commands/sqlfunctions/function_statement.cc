@@ -66,7 +66,11 @@ class FunctionChange {
     }
 
     void operator()(const parser::AlterFunction& alter) {
-        find_existing(alter.function, false);
+        const auto routine = find_existing(alter.function, false);
+        if (const auto* const options = std::get_if<routines::Options>(&alter.action)) {
+            routine->apply(*options);
+            return save(true);
+        }
         if (const auto* const change = std::get_if<parser::SetOwner>(&alter.action))
             return value_or_raise(ddl::set_owner(database_, topic_, change->owner));
         if (overloads_.size() > 1)

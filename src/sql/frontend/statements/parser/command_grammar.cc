@@ -234,10 +234,9 @@ FunctionName read_function_name(Tokens& tokens) {
 AlterFunction read_alter_function(Tokens& tokens) {
     FunctionName function = read_function_name(tokens);
     if (tokens.take({"owner", "to"})) return {std::move(function), SetOwner{read_role(tokens)}};
-    if (!tokens.take({"rename", "to"}))
-        tokens.reject("only the owner and the name of a function can be altered",
-                      "Use CREATE OR REPLACE FUNCTION, or drop and create it.");
-    return {std::move(function), Rename{tokens.name()}};
+    if (tokens.take({"rename", "to"})) return {std::move(function), Rename{tokens.name()}};
+    const auto options = tokens.located(routines::read_options(tokens));
+    return {std::move(function), options};
 }
 
 DropFunctions read_drop_functions(Tokens& tokens) {

@@ -46,7 +46,7 @@ struct CreateFunction {
 };
 struct AlterFunction {
     FunctionName function;
-    std::variant<Rename, SetOwner> action;
+    std::variant<Rename, SetOwner, routines::Options> action;
 };
 struct DropFunctions {
     bool is_optional = false;

@@ -105,33 +105,28 @@ Result<void> read_result(SqlReader& reader, Routine& routine) {
     return {};
 }
 
-/// Reads one clause that neither is the body nor names the language.
-Result<void> read_option(SqlReader& reader, Routine& routine) {
+Result<void> read_option(SqlReader& reader, Options& options) {
     const std::string word = reader.peek().value();
+    reader.take({"external"});
     if (reader.take({"immutable"}) || reader.take({"stable"}) || reader.take({"volatile"})) {
-        routine.volatility = word[0];
-    } else if (reader.take({"strict"}) || reader.take({"returns", "null", "on", "null", "input"})) {
-        routine.is_strict = true;
-    } else if (reader.take({"returns"})) {
-        return read_result(reader, routine);
+        options.volatility = word[0];
+    } else if (reader.take({"strict"}) || reader.take({"returns", "null", "on", "null", "input"}) ||
+               reader.take({"called", "on", "null", "input"})) {
+        options.is_strict = word != "called";
+    } else if (reader.take({"leakproof"}) || reader.take({"not", "leakproof"})) {
+        options.is_leakproof = word != "not";
     } else if (reader.take({"parallel"})) {
         if (!is_among(reader.peek(), {"safe", "restricted", "unsafe"})) return syntax_error(reader);
-        routine.parallel = reader.peek().value()[0];
+        options.parallel = reader.peek().value()[0];
         reader.skip();
     } else if (reader.take({"cost"}) || reader.take({"rows"})) {
         if (!schema::take_integer(reader)) return syntax_error(reader);
         if (reader.take_sign('.')) reader.skip();
-    } else if (reader.take({"comment"})) {
-        routine.comment = schema::take_string(reader).value_or("");
     } else if (reader.take({"security", "definer"})) {
         return unsupported("SECURITY DEFINER is", "A function has the privileges of its caller.");
-    } else if (reader.take({"begin", "atomic"})) {
-        return unsupported("BEGIN ATOMIC is", "Write AS $$ SELECT ... $$, or RETURN expression.");
-    } else if (is_among(reader.peek(), {"set", "window", "support", "transform"})) {
+    } else if (is_among(reader.peek(), {"set", "reset", "window", "support", "transform"})) {
         return unsupported("the function option " + std::string(reader.peek().text) + " is");
-    } else if (!reader.take({"called", "on", "null", "input"}) && !reader.take({"external"}) &&
-               !reader.take({"security", "invoker"}) && !reader.take({"leakproof"}) &&
-               !reader.take({"not", "leakproof"})) {
+    } else if (!reader.take({"security", "invoker"})) {
         return syntax_error(reader);
     }
     return {};
@@ -228,6 +223,13 @@ std::string routine_text(const Routine& routine) {
 
 }  // namespace
 
+void Routine::apply(const Options& options) {
+    volatility = options.volatility.value_or(volatility);
+    parallel = options.parallel.value_or(parallel);
+    is_strict = options.is_strict.value_or(is_strict);
+    is_leakproof = options.is_leakproof.value_or(is_leakproof);
+}
+
 std::vector<Parameter> Routine::inputs() const {
     return with_modes(parameters, "ib");
 }
@@ -249,11 +251,21 @@ Result<std::vector<Parameter>> read_parameters(SqlReader& reader) {
     return parameters;
 }
 
+Result<Options> read_options(SqlReader& reader) {
+    Options options;
+    do DLOG_TRY(read_option(reader, options));
+    while (!reader.take({"restrict"}) && !reader.is_at_end() && !reader.peek().is_sign(';'));
+    return options;
+}
+
 Result<Routine> read_routine(SqlReader& reader) {
     DLOG_TRY(check_language(reader));
     Routine routine;
     DLOG_TRY_ASSIGN(routine.parameters, read_parameters(reader));
+    Options options;
     while (!reader.is_at_end() && !reader.peek().is_sign(';') && !routine.is_standard) {
+        if (!routine.body.empty() && is_among(reader.peek(), {"as", "return"}))
+            return invalid("duplicate function body specified");
         if (reader.take({"language"})) {
             reader.skip();
         } else if (reader.take({"as"})) {
@@ -263,10 +275,18 @@ Result<Routine> read_routine(SqlReader& reader) {
         } else if (reader.take({"return"})) {
             routine.is_standard = true;
             DLOG_TRY_ASSIGN(routine.body, read_fragment(reader));
+        } else if (reader.take({"begin", "atomic"})) {
+            return unsupported("BEGIN ATOMIC is",
+                               "Write AS $$ SELECT ... $$, or RETURN expression.");
+        } else if (reader.take({"comment"})) {
+            routine.comment = schema::take_string(reader).value_or("");
+        } else if (!SqlReader(reader).take({"returns", "null"}) && reader.take({"returns"})) {
+            DLOG_TRY(read_result(reader, routine));
         } else {
-            DLOG_TRY(read_option(reader, routine));
+            DLOG_TRY(read_option(reader, options));
         }
     }
+    routine.apply(options);
     if (!routine.outputs().empty()) routine.result = routine.result_table = "";
     DLOG_TRY(check_body(routine));
     DLOG_TRY(check_signature(routine));
@@ -301,7 +321,8 @@ std::string options_of(const Routine& routine) {
     if (routine.volatility != 'v') text += routine.volatility == 'i' ? " IMMUTABLE" : " STABLE";
     if (routine.parallel != 'u')
         text += routine.parallel == 's' ? " PARALLEL SAFE" : " PARALLEL RESTRICTED";
-    return routine.is_strict ? text + " STRICT" : text;
+    if (routine.is_strict) text += " STRICT";
+    return routine.is_leakproof ? text + " LEAKPROOF" : text;
 }
 
 std::string setting_of(const std::vector<Routine>& overloads) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +24,14 @@ struct Parameter {
     bool operator==(const Parameter&) const = default;
 };
 
+/// The properties that CREATE or ALTER FUNCTION specifies. See `Routine` for their values.
+struct Options {
+    std::optional<char> volatility = {};
+    std::optional<char> parallel = {};
+    std::optional<bool> is_strict = {};
+    std::optional<bool> is_leakproof = {};
+};
+
 /// One overload.
 struct Routine {
     std::vector<Parameter> parameters = {};
@@ -31,15 +40,17 @@ struct Routine {
     /// The topic of the table whose row type is the result.
     std::string result_table = {};
     bool returns_set = false;
-    /// As `pg_proc.provolatile` and `proparallel`. They do not affect how the function runs.
+    /// As `pg_proc.provolatile` and `proparallel`.
     char volatility = 'v';
     char parallel = 'u';
     bool is_strict = false;
+    bool is_leakproof = false;
     /// The body is the expression of a RETURN. Otherwise it is a query.
     bool is_standard = false;
     std::string body = {};
     std::string comment = {};
 
+    void apply(const Options& options);
     [[nodiscard]] std::vector<Parameter> inputs() const;
     [[nodiscard]] std::vector<Parameter> outputs() const;
     [[nodiscard]] std::string query() const { return is_standard ? "SELECT " + body : body; }
@@ -54,6 +65,8 @@ struct Routine {
     SqlReader reader(text);
     return read_parameters(reader);
 }
+/// Reads the options of ALTER FUNCTION, such as STABLE, up to the end of the statement.
+[[nodiscard]] contract::Result<Options> read_options(SqlReader& reader);
 /// Reads CREATE FUNCTION from its parameter list to its end. Errors: 42601, 42P13, and 0A000 for
 /// what DLog cannot run.
 [[nodiscard]] contract::Result<Routine> read_routine(SqlReader& reader);
