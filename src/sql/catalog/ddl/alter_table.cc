@@ -32,6 +32,7 @@ class Alteration {
     Alteration(Database& database, Table table) : database_(database), table_(std::move(table)) {}
 
     Done run(std::span<const parser::Action> actions) {
+        const bool had_columns = !table_.fields.empty();
         for (const parser::Action& action : actions) {
             // pg_dump writes ALTER TABLE for the owner of a materialized view too.
             if (!std::holds_alternative<parser::SetOwner>(action)) {
@@ -42,6 +43,13 @@ class Alteration {
             DLOG_TRY(std::visit([this](const auto& each) { return this->apply(each); }, action));
             DLOG_TRY(save_table(database_, table_));
         }
+        // One statement may change the types on both sides of a foreign key.
+        for (const parser::Action& action : actions)
+            if (const auto* const change = std::get_if<parser::SetType>(&action))
+                DLOG_TRY(check_key_types(database_, table_, change->column));
+        // A topic without columns shows the fields of its records instead.
+        if (had_columns && table_.fields.empty() && !table_.topic->is_stream())
+            return reject("a table must have at least one column", "Add the new column first.");
         return {};
     }
 

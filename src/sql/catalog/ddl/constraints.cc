@@ -113,11 +113,23 @@ bool is_unique_in(const Table& table, const std::vector<std::string>& columns) {
            });
 }
 
-bool is_comparable(const std::string& first, const std::string& second) {
-    const auto is_number = [](const std::string& type) {
-        return !sequence_type(type).empty() || type.starts_with("DECIMAL");
-    };
-    return first == second || (is_number(first) && is_number(second));
+/// The referencing type must convert implicitly to the referenced one, or both must be integers.
+bool is_comparable(const std::string& referencing, const std::string& referenced) {
+    const bool is_integer = !sequence_type(referencing).empty();
+    if (referenced.starts_with("DECIMAL")) return is_integer || referencing.starts_with("DECIMAL");
+    return referencing == referenced || (is_integer && !sequence_type(referenced).empty());
+}
+
+Done check_comparable(Table& table, const Constraint& key, Table& referenced) {
+    for (std::size_t i = 0; i < std::min(key.columns.size(), key.table_columns.size()); ++i) {
+        DLOG_TRY_ASSIGN(const contract::Field* const own, table.field(key.columns[i]));
+        DLOG_TRY_ASSIGN(const contract::Field* const other, referenced.field(key.table_columns[i]));
+        if (is_comparable(engine_type(own->type), engine_type(other->type))) continue;
+        return fail(sqlstate::kDatatypeMismatch, "foreign key constraint " + quoted(key.name) +
+                                                     " cannot be implemented: " + own->type +
+                                                     " and " + other->type + " cannot be compared");
+    }
+    return {};
 }
 
 /// Resolves and validates the table and columns that the foreign key references.
@@ -135,15 +147,7 @@ Done resolve_key(Table& table, Constraint& key, Table& referenced) {
         return fail(sqlstate::kInvalidForeignKey,
                     "there is no unique constraint matching given keys for referenced table " +
                         quoted(key.table));
-    for (std::size_t i = 0; i < key.columns.size(); ++i) {
-        const std::string& own = table.find_field(key.columns[i])->type;
-        const std::string& other = referenced.find_field(key.table_columns[i])->type;
-        if (is_comparable(engine_type(own), engine_type(other))) continue;
-        return fail(sqlstate::kDatatypeMismatch, "foreign key constraint " + quoted(key.name) +
-                                                     " cannot be implemented: " + own + " and " +
-                                                     other + " cannot be compared");
-    }
-    return {};
+    return check_comparable(table, key, referenced);
 }
 
 Done add_reference(Database& database, Table& table, Constraint& key) {
@@ -293,6 +297,28 @@ Done rename_constraint(Database& database, Table& table, const std::string& from
     if (before.kind != ConstraintKind::kForeignKey) return {};
     return change_referenced(database, table, before,
                              [&](Table&, Constraint& line) { line.name = to; });
+}
+
+Done check_key_types(Database& database, Table& table, const std::string& column) {
+    for (const Constraint& key : table.constraints) {
+        if (key.kind != ConstraintKind::kForeignKey || !std::ranges::contains(key.columns, column))
+            continue;
+        DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.find(key.table));
+        if (topic == nullptr) continue;
+        Table referenced = table_of(topic);
+        DLOG_TRY(check_comparable(table, key, referenced));
+    }
+    for (const Constraint& line : table.constraints) {
+        if (line.kind != ConstraintKind::kReferencedBy) continue;
+        DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.find(line.table));
+        if (topic == nullptr) continue;
+        Table referring = table_of(topic);
+        const Constraint* const key = referring.find_constraint(line.name);
+        if (key != nullptr && key->table == table.name &&
+            std::ranges::contains(key->table_columns, column))
+            DLOG_TRY(check_comparable(referring, *key, table));
+    }
+    return {};
 }
 
 Done change_referring_keys(Database& database, Table& table, const KeyChange& change) {

@@ -31,6 +31,9 @@ void sort_for_adding(std::vector<schema::Constraint>& constraints);
 [[nodiscard]] Done rename_constraint(Database& database, Table& table, const std::string& from,
                                      const std::string& to);
 
+/// Fails with 42804 if a foreign key from or to the column has types that cannot be compared.
+[[nodiscard]] Done check_key_types(Database& database, Table& table, const std::string& column);
+
 /// Calls `change` for each foreign key that references the table, then saves the referencing table.
 /// `change` may drop the key.
 using KeyChange = std::function<Done(Table& referring, schema::Constraint& key)>;

@@ -23,6 +23,13 @@ struct SequenceValue {
     bool is_called = false;
 };
 
+/// A column of a temporary table whose default is the next value of a sequence.
+struct SequenceUse {
+    std::string table;
+    std::string column;
+    std::string sequence;
+};
+
 /// One transaction of a session. Its changes are visible to all later calls.
 class Database {
   public:
@@ -124,6 +131,7 @@ class Database {
                                                   const std::string& column,
                                                   const std::string& type) = 0;
     virtual void drop_at_commit(const std::string& temporary_table) = 0;
+    [[nodiscard]] virtual Result<std::vector<SequenceUse>> temporary_sequence_uses() = 0;
     /// Null if the session has none of this name.
     [[nodiscard]] virtual const schema::Sequence* temporary_sequence(const std::string& name) = 0;
     /// Creates or replaces the temporary sequence, or drops it if `sequence` is `nullopt`.

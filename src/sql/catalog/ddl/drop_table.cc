@@ -88,8 +88,18 @@ Done add_referring(Database& database, std::vector<std::string>& names, bool cas
 }  // namespace
 
 Done drop_tables(Database& database, const parser::Drop& drop) {
+    DLOG_TRY_ASSIGN(const auto uses, database.temporary_sequence_uses());
     DLOG_TRY_ASSIGN(const auto names,
                     find_topics(database, drop.names, "DROP TABLE temp.", drop.is_optional));
+    for (const SequenceUse& use : uses) {
+        const schema::Sequence* const sequence = database.temporary_sequence(use.sequence);
+        if (sequence == nullptr || sequence->owner_table != use.table ||
+            !has(drop.names, use.table))
+            continue;
+        parser::Drop owned = drop;
+        owned.names = {use.sequence};
+        DLOG_TRY(drop_sequences(database, owned));
+    }
     for (const std::string& name : names)
         DLOG_TRY(drop_table(database, name, names, drop.cascades, drop.purges));
     return {};

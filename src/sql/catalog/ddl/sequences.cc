@@ -62,6 +62,20 @@ Done resolve_owner(Database& database, Sequence& sequence) {
     return {};
 }
 
+Failure in_use(const std::string& sequence, const std::string& table, const std::string& column,
+               std::string hint) {
+    return fail(sqlstate::kDependentObjectsStillExist,
+                "cannot drop sequence " + sequence + " because column " + column + " of table " +
+                    table + " requires it",
+                std::move(hint));
+}
+
+bool is_identity_of(const Table& table, const std::string& sequence) {
+    return std::ranges::any_of(table.constraints, [&](const auto& line) {
+        return line.kind == schema::ConstraintKind::kIdentity && line.name == sequence;
+    });
+}
+
 /// Calls `change` for each column whose default is the sequence's next value, and saves its table.
 Done change_users(Database& database, const std::string& sequence,
                   const std::function<Done(Table&, contract::Field&)>& change,
@@ -83,6 +97,28 @@ Done change_users(Database& database, const std::string& sequence,
         DLOG_TRY(save_table(database, table));
     }
     return {};
+}
+
+/// Like `detach_sequence`, for the session's temporary tables.
+Done detach_from_temporary(Database& database, const std::string& name, bool cascades) {
+    DLOG_TRY_ASSIGN(const auto uses, database.temporary_sequence_uses());
+    for (const auto& [table, column, sequence] : uses) {
+        if (sequence != name) continue;
+        if (!cascades)
+            return in_use(name, table, column,
+                          "Use DROP ... CASCADE to drop the column's default too.");
+        DLOG_TRY(database.ask("ALTER TABLE temp." + quoted(table) + " ALTER " + quoted(column) +
+                              " DROP DEFAULT"));
+    }
+    return {};
+}
+
+Done check_not_identity(Database& database, const contract::Topic& sequence) {
+    const std::string owner = sequence.sequence.value_or(Sequence()).owner_table;
+    if (owner.empty()) return {};
+    DLOG_TRY_ASSIGN(const contract::TopicPtr table, database.find(owner));
+    if (table == nullptr || !is_identity_of(table_of(table), sequence.name)) return {};
+    return reject("cannot change ownership of identity sequence " + quoted(sequence.name));
 }
 
 /// Topic names allow fewer characters than column names.
@@ -146,8 +182,10 @@ Done alter_sequence(Database& database, const parser::Alter& alter) {
             return set_owner(database, topic, change->owner);
         if (const auto* const rename = alter.first<parser::Rename>())
             return rename_sequence(database, topic, rename->name);
-        if (const auto* const options = alter.first<SequenceOptions>())
+        if (const auto* const options = alter.first<SequenceOptions>()) {
+            if (options->owner_table) DLOG_TRY(check_not_identity(database, *topic));
             return change_sequence(database, topic, *options);
+        }
     }
     return fail(sqlstate::kWrongObjectType, quoted(name) + " is not a table",
                 "Use ALTER SEQUENCE.");
@@ -156,15 +194,11 @@ Done alter_sequence(Database& database, const parser::Alter& alter) {
 Done detach_sequence(Database& database, const contract::TopicPtr& topic, bool cascades,
                      const std::vector<std::string>& skipped) {
     const auto detach = [&](Table& table, contract::Field& field) -> Done {
-        const bool is_identity = std::ranges::any_of(table.constraints, [&](const auto& line) {
-            return line.kind == schema::ConstraintKind::kIdentity && line.name == topic->name;
-        });
+        const bool is_identity = is_identity_of(table, topic->name);
         if (is_identity || !cascades)
-            return fail(sqlstate::kDependentObjectsStillExist,
-                        "cannot drop sequence " + topic->name + " because column " + field.name +
-                            " of table " + table.name + " requires it",
-                        is_identity ? "Use ALTER COLUMN ... DROP IDENTITY."
-                                    : "Use DROP ... CASCADE to drop the column's default too.");
+            return in_use(topic->name, table.name, field.name,
+                          is_identity ? "Use ALTER COLUMN ... DROP IDENTITY."
+                                      : "Use DROP ... CASCADE to drop the column's default too.");
         field.default_value.clear();
         return {};
     };
@@ -173,6 +207,7 @@ Done detach_sequence(Database& database, const contract::TopicPtr& topic, bool c
 
 Done drop_sequences(Database& database, const parser::Drop& drop) {
     for (const std::string& name : drop.names) {
+        DLOG_TRY(detach_from_temporary(database, name, drop.cascades));
         if (database.temporary_sequence(name) != nullptr) {
             DLOG_TRY(database.set_temporary_sequence(name, std::nullopt));
             continue;

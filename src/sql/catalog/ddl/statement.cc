@@ -162,10 +162,13 @@ struct Runner {
         return save_table(database, table);
     }
 
-    /// Only checks that the tables exist, because maintenance is automatic.
+    /// Only checks that the tables and columns exist, because maintenance is automatic.
     Done operator()(const parser::Maintain& maintain) const {
-        for (const std::string& name : maintain.tables)
-            if (!database.is_temporary(name)) DLOG_TRY(read_table(database, name));
+        for (const auto& [name, columns] : maintain.targets) {
+            if (database.is_temporary(name)) continue;
+            DLOG_TRY_ASSIGN(Table table, read_table(database, name));
+            for (const std::string& column : columns) DLOG_TRY(table.field(column));
+        }
         return {};
     }
 

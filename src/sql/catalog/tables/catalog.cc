@@ -236,6 +236,9 @@ duckdb::unique_ptr<duckdb::LogicalOperator> LogCatalog::BindCreateIndex(
 }
 
 void check_writable(duckdb::TableCatalogEntry& table) {
+    if (table.Cast<LogTable>().topic()->sequence)
+        raise(sqlstate::kWrongObjectType, "cannot change sequence \"" + table.name + '"',
+              "Use setval, or ALTER SEQUENCE.");
     value_or_raise(ddl::check_not_live(*table.Cast<LogTable>().topic()));
     value_or_raise(ddl::check_not_external(*table.Cast<LogTable>().topic(), "write to"));
 }

@@ -99,6 +99,8 @@ std::unique_ptr<LogTable> LogTable::make(duckdb::ClientContext& context, duckdb:
                     fixed.source);
     for (std::size_t i = 0; i < topic->fields.size(); ++i) {
         const contract::Field& field = topic->fields[i];
+        // The key of a sequence's only row is no column in PostgreSQL.
+        if (topic->sequence && field.is_key) continue;
         if (!add(field.name, type_of(context, field), source_of_field(i))) continue;
         const duckdb::LogicalIndex column(sources.size() - 1);
         info.columns.GetColumnMutable(column).SetDefaultValue(default_of(context, field));

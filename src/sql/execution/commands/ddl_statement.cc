@@ -275,6 +275,22 @@ class SessionDatabase : public ddl::Database {
     void drop_at_commit(const std::string& temporary_table) override {
         session_.block().join(std::make_shared<DroppedAtCommit>(temporary_table));
     }
+    Result<std::vector<ddl::SequenceUse>> temporary_sequence_uses() override {
+        return in_transaction([&] {
+            std::vector<ddl::SequenceUse> uses;
+            auto& catalog = duckdb::Catalog::GetCatalog(context_, TEMP_CATALOG);
+            catalog.GetSchema(context_, DEFAULT_SCHEMA)
+                .Scan(context_, CatalogType::TABLE_ENTRY, [&](duckdb::CatalogEntry& entry) {
+                    if (entry.type != CatalogType::TABLE_ENTRY) return;
+                    for (const auto& column :
+                         entry.Cast<duckdb::TableCatalogEntry>().GetColumns().Physical())
+                        if (column.HasDefaultValue())
+                            if (auto name = schema::sequence_in(column.DefaultValue().ToString()))
+                                uses.push_back({entry.name, column.Name(), *std::move(name)});
+                });
+            return uses;
+        });
+    }
     const schema::Sequence* temporary_sequence(const std::string& name) override {
         return duck::temporary_sequence(context_, name);
     }

@@ -29,8 +29,10 @@ struct OwnStatementPreparer {
     const std::string& sql;
 
     Prepared operator()(const parser::Definition& definition) const {
-        const bool is_writing = !std::holds_alternative<parser::Maintain>(definition) &&
-                                !std::holds_alternative<parser::SetConstraints>(definition);
+        const auto* const maintain = std::get_if<parser::Maintain>(&definition);
+        const bool is_writing = maintain != nullptr
+                                    ? maintain->is_writing
+                                    : !std::holds_alternative<parser::SetConstraints>(definition);
         return prepare_ddl(session, {statement->tag, is_writing},
                            [owner = statement, &definition, text = sql](ddl::Database& database) {
                                return ddl::run(database, definition, text);

@@ -55,7 +55,7 @@ KnownRelation known_topic(const contract::Topic& topic) {
     KnownRelation known{.name = topic.name, .is_topic = true};
     const bool is_view = !topic.view.empty();
     for (const contract::Field& field : is_view ? ddl::recorded_columns(topic) : topic.fields)
-        known.columns.push_back(field.name);
+        if (!topic.sequence || !field.is_key) known.columns.push_back(field.name);
     known.is_open = is_view && known.columns.empty();
     if (is_view) return known;
     if (topic.external) {

@@ -30,6 +30,7 @@
 #include "tables/catalog.h"
 #include "tables/scan_plan.h"
 #include "tables/transaction.h"
+#include "tables/undo_log.h"
 
 namespace dlog::duck {
 namespace {
@@ -181,6 +182,8 @@ struct SessionSequences : duckdb::ClientContextState {
     std::map<std::string, std::int64_t> current;
     /// For lastval: the key of the sequence that nextval has advanced last. Empty if there is none.
     std::string last_key;
+    /// The name that this sequence had then. Empty in a restored session.
+    std::string last_name;
 };
 
 /// Returns the transaction's own change if it has created or restarted the sequence, else null.
@@ -231,6 +234,7 @@ class OpenSequence {
         }
         remember(numbers.back());
         session_.last_key = key();
+        session_.last_name = name_;
     }
 
     void set(SequenceValue value) {
@@ -386,12 +390,21 @@ void stored_values(duckdb::DataChunk& input, duckdb::ExpressionState& state,
     }
 }
 
+/// Lists the topics only if the sequence has lost its name.
+bool has_last_sequence(ClientContext& context, const SessionSequences& session) {
+    if (SessionState::of(context)->temporary_sequences.contains(session.last_key)) return true;
+    LogTransaction& transaction = LogTransaction::of(context);
+    if (!session.last_name.empty() && transaction.find(session.last_name)) return true;
+    return std::ranges::contains(value_or_raise(transaction.log().topics()), session.last_key,
+                                 &contract::Topic::id);
+}
+
 void last_value(duckdb::DataChunk& /*input*/, duckdb::ExpressionState& state,
                 duckdb::Vector& result) {
     SessionSequences& session = SessionSequences::of(state.GetContext());
     const std::lock_guard lock(session.mutex);
     const auto last = session.current.find(session.last_key);
-    if (last == session.current.end())
+    if (last == session.current.end() || !has_last_sequence(state.GetContext(), session))
         raise(sqlstate::kObjectNotInPrerequisiteState,
               "lastval is not yet defined in this session");
     result.Reference(duckdb::Value::BIGINT(last->second));
@@ -442,6 +455,7 @@ void DuckSession::restore(std::span<const contract::SavedValue> saved) {
     const std::lock_guard lock(sequences.mutex);
     sequences.current.clear();
     sequences.last_key.clear();
+    sequences.last_name.clear();
     for (std::size_t i = 0; i < saved.size(); ++i) {
         const auto& [key, value] = saved[i];
         if (!key.empty()) sequences.current[key] = value;
@@ -509,12 +523,18 @@ const Sequence* temporary_sequence(ClientContext& context, const std::string& na
 void set_temporary_sequence(ClientContext& context, const std::string& name,
                             std::optional<Sequence> sequence) {
     auto& temporary = SessionState::of(context)->temporary_sequences;
+    const auto old = temporary.find(name);
+    if (sequence && old == temporary.end() && temporary.size() >= kSequencesMax)
+        raise(sqlstate::kProgramLimitExceeded, "this session has too many temporary sequences");
+    undo_on_rollback(context,
+                     [&temporary, name,
+                      before = old == temporary.end() ? std::nullopt : std::optional(old->second)] {
+                         temporary.erase(name);
+                         if (before) temporary[name] = *before;
+                     });
     temporary.erase(name);
     SessionSequences::of(context).current.erase(name);
-    if (!sequence) return;
-    if (temporary.size() >= kSequencesMax)
-        raise(sqlstate::kProgramLimitExceeded, "this session has too many temporary sequences");
-    temporary[name] = {*sequence, {.last = sequence->start}};
+    if (sequence) temporary[name] = {*sequence, {.last = sequence->start}};
 }
 
 }  // namespace dlog::duck

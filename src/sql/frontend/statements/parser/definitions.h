@@ -281,7 +281,12 @@ struct Comment {
 
 /// ANALYZE, VACUUM, REINDEX, and the statements about the server of a dump's foreign tables.
 struct Maintain {
-    std::vector<std::string> tables = {};
+    struct Target {
+        std::string table;
+        std::vector<std::string> columns;
+    };
+    std::vector<Target> targets = {};
+    bool is_writing = false;  ///< A read-only transaction rejects it.
 };
 
 struct SetConstraints {

@@ -293,8 +293,8 @@ Maintain read_maintain(Tokens& tokens) {
     Maintain maintain;
     if (tokens.is_at_statement_end()) return maintain;
     do {
-        maintain.tables.push_back(tokens.relation());
-        (void)schema::take_identifiers(tokens);
+        maintain.targets.push_back({tokens.relation(), schema::take_identifiers(tokens).value_or(
+                                                           std::vector<std::string>())});
     } while (tokens.take_sign(','));
     return maintain;
 }

@@ -65,7 +65,7 @@ Parsed read_server_statement(Tokens& tokens, const std::string& verb) {
     tokens.take({"if", "exists"});
     if (!tokens.take({schema::kExternalServer})) return nullptr;
     tokens.rest();
-    return defining(verb + " SERVER", Maintain{});
+    return defining(verb + " SERVER", Maintain{.is_writing = true});
 }
 
 Parsed read_any_alter(Tokens& tokens) {

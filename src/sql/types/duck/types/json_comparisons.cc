@@ -9,6 +9,7 @@
 #include <duckdb/planner/operator/logical_distinct.hpp>
 #include <duckdb/planner/operator/logical_order.hpp>
 
+#include "base/ascii.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
@@ -74,6 +75,20 @@ void expect_no_range_or_shape(const duckdb::LogicalType& type) {
                "Cast them to text if any order will do.");
 }
 
+/// PostgreSQL compares these by area, by number of points or by numeric value, and not by text.
+void expect_text_equality(const duckdb::Expression& operand) {
+    for (const char* const name : {"box", "circle", "line", "path", "numrange", "nummultirange"})
+        if (equal_ignoring_case(operand.return_type.GetAlias(), name))
+            reject("values of type " + std::string(name) + " cannot be compared",
+                   "Cast them to text to compare their spelling.");
+}
+
+bool is_equality_test(duckdb::ExpressionType type) {
+    using enum duckdb::ExpressionType;
+    return type == COMPARE_EQUAL || type == COMPARE_NOTEQUAL || type == COMPARE_IN ||
+           type == COMPARE_NOT_IN;
+}
+
 void expect_ordered_type(const duckdb::Expression& operand) {
     expect_no_range_or_shape(operand.return_type);
     if (operand.return_type.IsJSONType())
@@ -115,8 +130,10 @@ void correct_json_operators(duckdb::ClientContext& context, duckdb::LogicalOpera
     if (plan.type == Operator::LOGICAL_DISTINCT && plan.Cast<duckdb::LogicalDistinct>().order_by)
         sort_json_by_value(context, plan.Cast<duckdb::LogicalDistinct>().order_by->orders);
     if (plan.type != Operator::LOGICAL_COMPARISON_JOIN) return;
-    for (const auto& condition : plan.Cast<duckdb::LogicalComparisonJoin>().conditions)
+    for (const auto& condition : plan.Cast<duckdb::LogicalComparisonJoin>().conditions) {
         if (is_order_comparison(condition.comparison)) expect_ordered_type(*condition.left);
+        if (is_equality_test(condition.comparison)) expect_text_equality(*condition.left);
+    }
 }
 
 }  // namespace
@@ -130,6 +147,9 @@ void correct_json_order(duckdb::ClientContext& context, duckdb::LogicalOperator&
     correct_json_operators(context, plan);
     for_each_expression(plan, [&](const BoundPtr& expression) {
         correct_json_sorts(context, *expression);
+        if (is_equality_test(expression->GetExpressionType()))
+            duckdb::ExpressionIterator::EnumerateChildren(std::as_const(*expression),
+                                                          expect_text_equality);
         if (!depends_on_order(*expression)) return;
         // A function returns one of its operands.
         if (!is_order_comparison(expression->GetExpressionType()))
