@@ -260,8 +260,7 @@ contract::Result<void> CopyFormat::check_columns(std::span<const contract::Colum
     for (const auto* const names : {&forced_nulls, &forced_strings, &forced_quotes})
         for (const std::string& name : *names)
             if (!std::ranges::contains(columns, name, &contract::Column::name))
-                return contract::fail(sqlstate::kInvalidColumnReference,
-                                      "column \"" + name + "\" is not referenced by COPY");
+                return contract::fail("42P10", "column \"" + name + "\" is not referenced by COPY");
     return {};
 }
 
