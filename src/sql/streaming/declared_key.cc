@@ -13,7 +13,7 @@
 #include "base/joined.h"
 #include "base/sorted.h"
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "duck/errors.h"
 #include "session/group_by.h"
 #include "streaming/error_table.h"

@@ -10,7 +10,7 @@
 #include "base/quotes.h"
 #include "base/row_key.h"
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "ddl/table.h"
 #include "ddl/views.h"
 #include "duck/errors.h"

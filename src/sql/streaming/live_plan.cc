@@ -13,7 +13,7 @@
 #include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "crypto/digest/hash.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "ddl/views.h"
 #include "duck/errors.h"
 #include "duck/types/json_fields.h"

@@ -8,7 +8,7 @@
 
 #include "base/sql_words.h"
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "ddl/views.h"
 #include "duck/errors.h"
 #include "schema/live.h"

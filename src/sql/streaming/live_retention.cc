@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "duck/errors.h"
 #include "tables/scan_plan.h"
 

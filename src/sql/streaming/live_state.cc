@@ -8,7 +8,7 @@
 #include "base/joined.h"
 #include "base/quotes.h"
 #include "base/result.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "ddl/tables.h"
 #include "duck/vectors.h"
 #include "schema/live.h"

@@ -9,7 +9,7 @@
 #include "base/sqlstate.h"
 #include "commands/ddl_statement.h"
 #include "contract/client.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "ddl/tables.h"
 #include "ddl/view_columns.h"
 #include "ddl/views.h"

@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "duck/errors.h"
 #include "duck/vectors.h"
 #include "schema/key_text.h"

@@ -7,7 +7,7 @@
 #include "base/sqlstate.h"
 #include "contract/node.h"
 #include "contract/transaction_snapshot.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "duck/errors.h"
 #include "schema/live.h"
 

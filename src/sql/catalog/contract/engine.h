@@ -158,6 +158,8 @@ class Session {
     /// Returns what a session in another process needs to continue this idle one, or nullopt if it
     /// has state that cannot move, such as a temporary table.
     [[nodiscard]] virtual std::optional<std::vector<SavedValue>> save() { return std::nullopt; }
+    /// Replaces the values of `currval` and `lastval` by a result of `save`. An empty list forgets
+    /// them, as DISCARD SEQUENCES does.
     virtual void restore(std::span<const SavedValue> /*saved*/) {}
 };
 

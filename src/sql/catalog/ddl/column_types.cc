@@ -8,7 +8,7 @@
 #include "base/quotes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "ddl/user_types.h"
 #include "schema/user_types.h"
 #include "statements/parser/fragments.h"

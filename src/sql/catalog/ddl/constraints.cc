@@ -9,9 +9,9 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
+#include "ddl/errors.h"
 #include "ddl/generated.h"
 #include "ddl/schemas.h"
-#include "ddl/syntax.h"
 #include "ddl/violations.h"
 #include "statements/parser/fragments.h"
 

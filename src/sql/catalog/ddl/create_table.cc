@@ -6,12 +6,12 @@
 #include "ddl/column_types.h"
 #include "ddl/columns.h"
 #include "ddl/constraints.h"
+#include "ddl/errors.h"
 #include "ddl/generated.h"
 #include "ddl/indexes.h"
 #include "ddl/like_clause.h"
 #include "ddl/sequences.h"
 #include "ddl/settings.h"
-#include "ddl/syntax.h"
 #include "ddl/tables.h"
 #include "schema/kind.h"
 

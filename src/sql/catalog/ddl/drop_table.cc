@@ -3,8 +3,8 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/constraints.h"
+#include "ddl/errors.h"
 #include "ddl/sequences.h"
-#include "ddl/syntax.h"
 #include "ddl/tables.h"
 #include "ddl/views.h"
 

@@ -5,8 +5,8 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/constraints.h"
+#include "ddl/errors.h"
 #include "ddl/rewrites.h"
-#include "ddl/syntax.h"
 #include "schema/generated.h"
 
 namespace dlog::ddl {

@@ -5,7 +5,7 @@
 
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 
 namespace dlog::ddl {
 

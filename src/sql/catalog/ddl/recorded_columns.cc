@@ -8,7 +8,7 @@
 #include "base/hex.h"
 #include "base/result.h"
 #include "crypto/digest/hash.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "ddl/table.h"
 #include "schema/descriptor_settings.h"
 

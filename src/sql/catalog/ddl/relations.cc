@@ -4,9 +4,9 @@
 #include "base/sqlstate.h"
 #include "ddl/constraints.h"
 #include "ddl/dependents.h"
+#include "ddl/errors.h"
 #include "ddl/schemas.h"
 #include "ddl/sequences.h"
-#include "ddl/syntax.h"
 #include "ddl/views.h"
 
 namespace dlog::ddl {

@@ -10,10 +10,10 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/dependents.h"
+#include "ddl/errors.h"
 #include "ddl/relations.h"
 #include "ddl/sequences.h"
 #include "ddl/statement.h"
-#include "ddl/syntax.h"
 #include "ddl/views.h"
 #include "schema/namespaces.h"
 #include "schema/object.h"
@@ -166,6 +166,15 @@ Done rename_schema(Database& database, const TopicPtr& schema, const std::string
     return database.drop(schema);
 }
 
+/// PostgreSQL truncates generated names to this length.
+constexpr std::size_t kNameBytesMax = 63;
+
+/// Removes the last UTF-8 character.
+void shorten(std::string& text) {
+    while (text.size() > 1 && (text.back() & 0xC0) == 0x80) text.pop_back();
+    text.pop_back();
+}
+
 }  // namespace
 
 Done drop_member(Database& database, const TopicPtr& topic) {
@@ -264,6 +273,21 @@ Result<std::string> prefix_of(Database& database, const std::string& name) {
 Result<std::string> local_name(Database& database, const std::string& name) {
     DLOG_TRY_ASSIGN(const std::string prefix, prefix_of(database, name));
     return name.substr(prefix.size());
+}
+
+std::string choose_name(std::string table, const std::vector<std::string>& columns,
+                        std::string_view ending,
+                        const std::function<bool(const std::string&)>& is_taken) {
+    std::string middle;
+    for (const std::string& column : columns) middle += '_' + (column.empty() ? "expr" : column);
+    for (int number = 0;; ++number) {
+        const std::string end =
+            '_' + std::string(ending) + (number == 0 ? "" : std::to_string(number));
+        while (table.size() + middle.size() + end.size() > kNameBytesMax)
+            shorten(table.size() >= middle.size() ? table : middle);
+        std::string name = table + middle + end;
+        if (!is_taken(name)) return name;
+    }
 }
 
 Result<std::string> choose_part_name(Database& database, const Table& table,

@@ -1,6 +1,7 @@
 /// CREATE, ALTER and DROP SCHEMA (docs/guides/sql/schemas.md).
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,6 +29,10 @@ namespace dlog::ddl {
 
 /// Returns a full name without its prefix.
 [[nodiscard]] Result<std::string> local_name(Database& database, const std::string& name);
+/// `sales_city_idx`, or `sales_city_idx1` if that is taken (PostgreSQL's ChooseRelationName).
+[[nodiscard]] std::string choose_name(std::string table, const std::vector<std::string>& columns,
+                                      std::string_view ending,
+                                      const std::function<bool(const std::string&)>& is_taken);
 /// Like `choose_name`, for an index, constraint or sequence of the table. The result has no prefix,
 /// and is free in the table's schema.
 [[nodiscard]] Result<std::string> choose_part_name(Database& database, const Table& table,

@@ -10,9 +10,9 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
+#include "ddl/errors.h"
 #include "ddl/relations.h"
 #include "ddl/schemas.h"
-#include "ddl/syntax.h"
 #include "schema/names.h"
 #include "statements/names/names.h"
 

@@ -6,8 +6,8 @@
 #include "base/ascii.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "ddl/errors.h"
 #include "ddl/schemas.h"
-#include "ddl/syntax.h"
 #include "schema/columns.h"
 
 namespace dlog::ddl {

@@ -6,7 +6,7 @@
 #include "base/ascii.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "schema/names.h"
 #include "statements/parser/fragments.h"
 #include "statements/parser/stars.h"

@@ -1,7 +1,7 @@
 #include "ddl/violations.h"
 
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "schema/names.h"
 #include "schema/sql_parts.h"
 #include "statements/parser/fragments.h"

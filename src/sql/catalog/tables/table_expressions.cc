@@ -20,7 +20,7 @@
 #include "base/sqlstate.h"
 #include "builtins/engine/builtin.h"
 #include "ddl/column_types.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "duck/errors.h"
 #include "duck/plain_select.h"
 #include "duck/sql_trees.h"

@@ -8,7 +8,7 @@
 
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "duck/errors.h"
 #include "duck/spilled_inserts.h"
 #include "duck/types/enum_type.h"

@@ -10,7 +10,7 @@
 #include "commands/search_index_ddl.h"
 #include "contract/client.h"
 #include "contract/staged_log.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
 #include "duck/transaction_hooks.h"

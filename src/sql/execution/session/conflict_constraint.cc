@@ -5,7 +5,7 @@
 
 #include "base/ascii.h"
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "ddl/table.h"
 #include "duck/errors.h"
 #include "operators/keyed_scan.h"

@@ -12,7 +12,7 @@
 
 #include "base/ascii.h"
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "ddl/violations.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"

@@ -14,7 +14,7 @@
 #include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "contract/staged_topics.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
 #include "operators/keyed_scan.h"

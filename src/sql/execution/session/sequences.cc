@@ -17,8 +17,8 @@
 
 #include "base/sqlstate.h"
 #include "contract/staged_log.h"
+#include "ddl/errors.h"
 #include "ddl/sequences.h"
-#include "ddl/syntax.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
 #include "duck/types/json_document.h"

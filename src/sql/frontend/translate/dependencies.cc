@@ -14,7 +14,7 @@
 #include "base/ascii.h"
 #include "base/sql_reader.h"
 #include "base/sql_words.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"

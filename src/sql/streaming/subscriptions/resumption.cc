@@ -6,7 +6,7 @@
 
 #include "base/sql_words.h"
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "duck/errors.h"
 #include "statements/live/cut_delta.h"
 #include "streaming/live_refresh.h"

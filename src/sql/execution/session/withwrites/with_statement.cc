@@ -9,7 +9,7 @@
 #include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "columnstore/result_file.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "duck/errors.h"
 #include "duck/types/values.h"
 #include "operators/held_writes.h"

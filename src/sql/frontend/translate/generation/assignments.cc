@@ -12,7 +12,7 @@
 
 #include "base/sql_words.h"
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
 

@@ -15,7 +15,7 @@
 #include "base/ascii.h"
 #include "base/sql_words.h"
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "duck/context_link.h"
 #include "duck/errors.h"
 #include "duck/memory_limit.h"

@@ -8,7 +8,7 @@
 
 #include "base/sql_reader.h"
 #include "base/sqlstate.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "duck/errors.h"
 #include "schema/user_types.h"
 

@@ -16,7 +16,7 @@
 #include "base/ascii.h"
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "ddl/user_types.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"

@@ -7,7 +7,7 @@
 #include "base/ascii.h"
 #include "base/sqlstate.h"
 #include "contract/client.h"
-#include "ddl/syntax.h"
+#include "ddl/errors.h"
 #include "ddl/table.h"
 #include "duck/errors.h"
 #include "tables/catalog.h"

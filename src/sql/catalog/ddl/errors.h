@@ -1,11 +1,9 @@
-/// Helpers for errors and names, shared by all DDL statements.
+/// Builds the errors of DDL statements, and quotes the names in them.
 #pragma once
 
 #include <expected>
-#include <functional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "ddl/database.h"
 
@@ -19,10 +17,5 @@ using Failure = std::unexpected<contract::Error>;
 
 /// A name in double quotes, for statements and messages.
 [[nodiscard]] std::string quoted(std::string_view name);
-
-/// `sales_city_idx`, or `sales_city_idx1` if that is taken (PostgreSQL's ChooseRelationName).
-[[nodiscard]] std::string choose_name(std::string table, const std::vector<std::string>& columns,
-                                      std::string_view ending,
-                                      const std::function<bool(const std::string&)>& is_taken);
 
 }  // namespace dlog::ddl
