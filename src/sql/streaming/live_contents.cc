@@ -10,6 +10,7 @@
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
 #include "duck/statement_walk.h"
+#include "duck/types/literals.h"
 #include "tables/keyed_table.h"
 #include "tables/scan_plan.h"
 #include "translate/userfunctions/user_functions.h"
@@ -98,6 +99,7 @@ QueryContents query_contents(LiveSession& session, const duckdb::QueryNode& quer
     };
     walk.visit(*statement);
     session.bind(query, [&](duckdb::Planner& planner) {
+        reject_relative_times(*planner.plan);
         add_contents(*planner.plan, contents);
         contents.names.assign(planner.names.begin(), planner.names.end());
     });

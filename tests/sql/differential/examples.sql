@@ -271,3 +271,47 @@ SELECT ARRAY(SELECT id FROM t ORDER BY generate_series(1, 2), id);
 SELECT generate_series(1, 2), count(*) FROM t GROUP BY generate_series(1, 2);
 SELECT extract(hour FROM date 'infinity');
 SELECT date_part('hour', date '2020-08-11');
+
+-- rows are sent as records
+SELECT t, (SELECT t), ARRAY[t], ARRAY[row(id, name)] FROM t;
+SELECT array_agg(t ORDER BY id) FROM t;
+SELECT x.whole FROM (SELECT u AS whole FROM t LEFT JOIN u ON u.id = t.id + 2) x;
+SELECT jsonb_each('{"a": [1, 2], "b": null}'), json_each_text('{"a": "b c"}');
+SELECT ARRAY[1, 2]::int[2], ARRAY['1 2'::int2vector], to_json('pg_class'::regclass);
+SELECT row_to_json(t, true), array_to_json(ARRAY[[1, 2], [3, 4]], true) FROM t;
+
+-- VARIADIC
+SELECT concat(VARIADIC ARRAY[id, a]), concat_ws(name, VARIADIC ARRAY[[id, a], [a, id]]) FROM t;
+SELECT format('%s %L', VARIADIC ARRAY[name, NULL]), num_nulls(VARIADIC ARRAY[id, a]) FROM t;
+SELECT format('x', VARIADIC NULL::int[]), concat(VARIADIC NULL::int[]), concat(VARIADIC '{}'::int[]);
+SELECT jsonb_build_object(VARIADIC ARRAY['a', name]), json_build_array(VARIADIC ARRAY[id, a]) FROM t;
+SELECT jsonb_extract_path_text('{"a": {"b": 1}}', VARIADIC '{a,b}');
+
+-- relative times
+SELECT date 'today' = current_date, 'now'::timestamptz = now(), date 'tomorrow' - date 'yesterday';
+SELECT timestamp 'today 10:30' - current_date, 'now'::time = localtime, now() < 'tomorrow';
+SELECT word::date - current_date FROM (VALUES ('Today'), (' yesterday')) v(word);
+SELECT time 'today';
+CREATE VIEW named_today AS SELECT id FROM t WHERE name <> 'today';
+TABLE named_today;
+
+-- date and time input
+SELECT date 'J2451187', timestamptz 'J2451187.5-08', date '1999.008', date '990108', date '1999 08 Jan';
+SELECT time '040506.5', timetz 'T0405-08', time '01:02'::interval, interval '-1 hour'::time;
+SELECT timestamptz '2011-03-27 02:30 MSK', timestamptz '2016-05-01 02:45 VET';
+SELECT date '4714-11-23 BC';
+SELECT timestamp '2000-01-01' - interval '2483590 days';
+SELECT interval '1 2' day to hour, interval '1 2:03' minute to second, interval '1-2' year to month AS x;
+SELECT interval '1.235' second(2), interval(0) '1 day 1.5 sec' * 2, interval '1 day 2:03' hour;
+SELECT interval '1 2' day to minute;
+
+-- scalar functions
+SELECT x % -1, x % 7 FROM (VALUES (-2147483648), (NULL), (9)) v(x);
+SELECT gcd((-2147483648)::int, 0);
+SELECT btrim('\x00610062'::bytea, '\x0062'), get_bit('\x0102'::bytea, 9), set_bit('\x00'::bytea, 1, 1);
+SELECT substring('foobar' SIMILAR '%#"o_b#"%' ESCAPE '#'), regexp_match('aab', '^(a*){1,1}?(.*)$');
+SELECT jsonb_set_lax('{"a": 1}', '{a}', NULL, null_value_treatment => 'delete_key');
+SELECT * FROM generate_series(0.1, 1.0, 0.3);
+SELECT generate_series(2.5, 0, -1);
+SELECT '1e-400'::float8;
+SELECT ('[1, 2]'::jsonb)[1:2];

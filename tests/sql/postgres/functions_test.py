@@ -169,7 +169,7 @@ def test_hostile_arguments_are_refused(dlog):
         ("array_fill(1, ARRAY[2000000000])", "53200"),
         ("initcap(" * 30 + "'a'" + ")" * 30, "54001"),
         ("'[7]'::json ->> '$[0]'", "0A000"),
-        ("json_build_array(VARIADIC ARRAY[1])", "0A000"),
+        ("upper(VARIADIC ARRAY[1])", "0A000"),
         ("(ARRAY[[1, 2]])[1:1][1:1]", "0A000"),
         ("jsonb_object(ARRAY[['a', '1'], ['b', '2']])", "42883"),
         ("'[0:1]={1,2}'::int[]", "0A000"),

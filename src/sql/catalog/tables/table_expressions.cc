@@ -254,11 +254,13 @@ TableTree null_row(duckdb::ClientContext& context, const contract::Topic& table)
     return as_table(std::move(row), table.name);
 }
 
-/// `row` is null for a default.
-void bind_checked(duckdb::ClientContext& context, std::string_view sql, Judge& judge,
-                  TableTree row) {
+/// For a default, `row` is null and `type` is the column's.
+void bind_checked(duckdb::ClientContext& context, std::string_view sql, Judge& judge, TableTree row,
+                  const duckdb::LogicalType& type = {}) {
     SelectTree select = select_of("SELECT 1", std::move(row));
-    select->select_list[0] = read_checked(context, sql, judge);
+    ExpressionTree& value = select->select_list[0] = read_checked(context, sql, judge);
+    if (type.IsTemporal())
+        value = duckdb::make_uniq<duckdb::CastExpression>(type, std::move(value));
     const auto binder = duckdb::Binder::CreateBinder(context);
     binder->SetCatalogLookupCallback([&](duckdb::CatalogEntry& entry) {
         using enum duckdb::CatalogType;
@@ -270,7 +272,7 @@ void bind_checked(duckdb::ClientContext& context, std::string_view sql, Judge& j
             judge.reject_part("the function " + name);
     });
     const duckdb::unique_ptr<duckdb::SQLStatement> statement = statement_of(std::move(select));
-    binder->Bind(*statement);
+    reject_relative_times(*binder->Bind(*statement).plan);
 }
 
 /// Implements `Generation::Bind`.
@@ -399,7 +401,7 @@ void check_default(duckdb::ClientContext& context, const contract::TopicPtr& tab
     try {
         PassedChecks::run_once(context, table, "DEFAULT " + column.default_value, [&] {
             Judge judge(context, true);
-            bind_checked(context, column.default_value, judge, nullptr);
+            bind_checked(context, column.default_value, judge, nullptr, type_of(context, column));
             for (const std::string& sequence : judge.sequences())
                 check_sequence_use(context, *table, column, sequence);
         });

@@ -296,7 +296,7 @@ bool DuckStatement::describe_lookup() {
     parameter_types_ = lookup->parameter_types;
     for (const auto& type : parameter_types_) parameters_.push_back(column_for(session_, "", type));
     declare_parameters(parameters_, *parsed_);
-    column_types_ = lookup->types;
+    shown_types_ = column_types_ = lookup->types;
     const auto names = column_names(*parsed_, lookup->names);
     for (std::size_t i = 0; i < names.size(); ++i)
         columns_.push_back(column_for(session_, names[i], column_types_[i]));
@@ -425,8 +425,11 @@ void DuckStatement::describe_columns(const duckdb::Planner& planner) {
     if (planner.names.size() > INT16_MAX)
         raise(sqlstate::kTooManyColumns, "a result can have at most 32767 columns");
     const auto names = column_names(*parsed_, planner.names);
+    shown_types_ = client_of(session_.context()) == nullptr
+                       ? planner.types
+                       : types_for_postgres(planner.types, planner.plan.get());
     for (std::size_t i = 0; i < names.size(); ++i)
-        columns_.push_back(column_for(session_, names[i], planner.types[i]));
+        columns_.push_back(column_for(session_, names[i], shown_types_[i]));
     declare_columns(columns_, *parsed_, planner.plan.get());
     column_types_ = planner.types;
 }
@@ -565,7 +568,7 @@ std::unique_ptr<contract::Rows> DuckStatement::start_with(
     padding.reset();
     if (result->properties.return_type == duckdb::StatementReturnType::QUERY_RESULT) {
         return std::make_unique<DuckRows>(
-            std::make_unique<RunningQuery>(session_, std::move(result), text_), column_types_,
+            std::make_unique<RunningQuery>(session_, std::move(result), text_), shown_types_,
             columns_);
     }
     std::uint64_t affected = 0;
@@ -590,7 +593,7 @@ std::unique_ptr<contract::Rows> DuckStatement::run_direct(
             return;
         }
         pad_columns(*result->rows, padded_lengths(columns_));
-        rows = std::make_unique<OneChunk>(context, std::move(result->rows), column_types_);
+        rows = std::make_unique<OneChunk>(context, std::move(result->rows), shown_types_);
     };
     repeat([&]() -> std::optional<duckdb::ErrorData> {
         rows.reset();
@@ -648,9 +651,10 @@ bool DuckStatement::is_as_described(const duckdb::BaseQueryResult& answer) const
     if (answer.properties.return_type != duckdb::StatementReturnType::QUERY_RESULT) return true;
     if (answer.types.size() != columns_.size()) return false;
     const auto names = column_names(*parsed_, answer.names);
-    for (std::size_t i = 0; i < columns_.size(); ++i)
-        if (!is_same_column(column_for(session_, names[i], answer.types[i]), columns_[i]))
-            return false;
+    for (std::size_t i = 0; i < columns_.size(); ++i) {
+        const auto& type = answer.types[i] == column_types_[i] ? shown_types_[i] : answer.types[i];
+        if (!is_same_column(column_for(session_, names[i], type), columns_[i])) return false;
+    }
     return true;
 }
 

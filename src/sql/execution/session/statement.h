@@ -125,6 +125,8 @@ class DuckStatement : public contract::Statement {
     std::vector<duckdb::LogicalType> parameter_types_;
     std::vector<contract::Column> columns_;
     duckdb::vector<duckdb::LogicalType> column_types_;
+    /// The types in which the client gets the columns.
+    duckdb::vector<duckdb::LogicalType> shown_types_;
 };
 
 }  // namespace dlog::duck

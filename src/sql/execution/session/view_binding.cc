@@ -6,6 +6,8 @@
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
+#include "duck/types/literals.h"
+#include "pgtypes/time_input.h"
 #include "session/postgres_names.h"
 #include "session/windows.h"
 #include "tables/authors.h"
@@ -37,6 +39,29 @@ void pass_temporary_tables(duckdb::ClientContext& context, duckdb::SelectStateme
     walk.visit(view);
 }
 
+/// Only the binder knows whether a literal such as 'now' is a time, so a view with one is bound
+/// twice. The views that it reads are not, which would take exponential time.
+void check_time_literals(duckdb::Binder& binder, duckdb::SelectStatement& view) {
+    thread_local bool is_checking = false;
+    bool has_word = false;
+    StatementWalk walk;
+    walk.at_expression = [&](const ExpressionTree& part) {
+        has_word |= part->GetExpressionClass() == duckdb::ExpressionClass::CONSTANT &&
+                    pgtypes::is_relative_time(part->ToString());
+    };
+    walk.visit(view);
+    if (!has_word || is_checking) return;
+    is_checking = true;
+    try {
+        reject_relative_times(
+            *duckdb::Binder::CreateBinder(binder.context, &binder)->Bind(*view.Copy()).plan);
+    } catch (...) {
+        is_checking = false;
+        throw;
+    }
+    is_checking = false;
+}
+
 TableTree bind_stored_view(duckdb::ClientContext& context, duckdb::TableFunctionBindInput& input) {
     const auto& attached = input.ref.external_dependency;
     if (!attached) raise(sqlstate::kUndefinedFunction, "function dlog_view() does not exist");
@@ -51,6 +76,7 @@ TableTree bind_stored_view(duckdb::ClientContext& context, duckdb::TableFunction
     view.sql.translate(*query);
     infer_literal_types(*query);
     expand_windows(context, *query);
+    check_time_literals(*input.binder, *query);
     return duckdb::make_uniq<duckdb::SubqueryRef>(std::move(query), view.name);
 }
 

@@ -22,6 +22,7 @@
 
 #include "builtins/engine/builtin.h"
 #include "ddl/user_types.h"
+#include "statements/parser/placeholders.h"
 #include "translate/type_modifiers.h"
 
 namespace dlog::duck {
@@ -43,7 +44,8 @@ struct Name {
 using OptionalName = std::optional<Name>;
 
 /// Functions that DuckDB names differently from the client's SQL or from PostgreSQL.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kFunctionColumnNames = {{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kFunctionColumnNames = {{
+    {parser::kIntervalPlaceholder, "interval"},
     {"count_star", "count"},
     {"list_value", "array"},
     {"trim", "btrim"},

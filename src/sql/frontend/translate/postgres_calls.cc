@@ -38,7 +38,7 @@ constexpr Formula kFormulas[] = {
     {"ltrim", 1, "ltrim($1, ' ')"},
     {"rtrim", 1, "rtrim($1, ' ')"},
     {"btrim", 1, "trim($1, ' ')"},
-    {"btrim", 2, "trim($1, $2)"},
+    {"btrim", 2, R"("pg:trim"($1, $2))"},
     {"lpad", 2, "lpad($1, $2, ' ')"},
     {"rpad", 2, "rpad($1, $2, ' ')"},
     {"initcap", 1, R"("pg:initcap"(upper($1), lower($1)))"},
@@ -64,6 +64,9 @@ constexpr Formula kFormulas[] = {
     {"jsonb_exists_any", 2, R"("pg:?|"($1, $2))"},
     {"jsonb_exists_all", 2, R"("pg:?&"($1, $2))"},
     {"jsonb_contains", 2, R"("pg:@>"($1::JSONB, $2::JSONB))"},
+    {"jsonb_contained", 2, R"("pg:<@"($1::JSONB, $2::JSONB))"},
+    {"jsonb_delete", 2, "$1::JSONB - $2"},
+    {"jsonb_delete_path", 2, R"("pg:#-"($1, $2))"},
     {"text", 1, "$1::TEXT"},
     {"bool", 1, "$1::BOOLEAN"},
     {"int2", 1, "$1::SMALLINT"},
@@ -72,6 +75,7 @@ constexpr Formula kFormulas[] = {
     {"float4", 1, "$1::REAL"},
     {"float8", 1, "$1::DOUBLE"},
     {"timestamptz", 1, "$1::TIMESTAMPTZ"},
+    {"timestamptz", 2, "($1::DATE + $2)::TIMESTAMPTZ"},
     // The end of a period may be an interval.
     {"overlaps", 4, R"("pg:overlaps"($1, "pg:period_end"($1, $2), $3, "pg:period_end"($3, $4)))"},
 };
@@ -216,7 +220,10 @@ std::size_t translate_subscripts(duckdb::OperatorExpression& access) {
         index = make_call(builtin_name("subscript"), std::move(index), access.children[0]->Copy());
         ++copy_count;
     }
-    return copy_count == 0 ? 0 : 1 + copy_count;
+    if (access.GetExpressionType() != duckdb::ExpressionType::ARRAY_SLICE)
+        return copy_count == 0 ? 0 : 1 + copy_count;
+    access.children[0] = make_call(builtin_name("slice_input"), std::move(access.children[0]));
+    return 1 + copy_count;
 }
 
 // ---- Times
@@ -283,6 +290,39 @@ void order_interval_parts(ParsedArguments& arguments) {
     for (ParsedPtr& part : ordered)
         if (!part) part = duckdb::make_uniq<duckdb::ConstantExpression>(Value::INTEGER(0));
     arguments = std::move(ordered);
+}
+
+std::size_t translate_interval_literal(FunctionExpression& call, std::string_view text) {
+    const auto literal = parser::interval_literal_at(text, location_of(call));
+    if (!literal) return 0;
+    for (const int number : {literal->first, literal->last, literal->precision})
+        call.children.push_back(duckdb::make_uniq<duckdb::ConstantExpression>(Value(number)));
+    make_builtin(call, "interval_literal");
+    return 1;
+}
+
+// ---- Arguments
+
+/// Turns `f(a, VARIADIC b)` into a call of the `Builtin` that takes the array. The operator
+/// VARIADIC has already become a call, which fails if it remains.
+bool pass_variadic_array(FunctionExpression& call) {
+    if (call.children.empty() ||
+        call.children.back()->GetExpressionClass() != ExpressionClass::FUNCTION)
+        return false;
+    auto& last = call.children.back()->Cast<FunctionExpression>();
+    const std::string name = call.function_name + std::string(kVariadicSuffix);
+    if (last.function_name != builtin_name("variadic") || find_builtin(name) == nullptr)
+        return false;
+    call.children.back() = ParsedPtr(std::move(last.children.at(0)));
+    make_builtin(call, name);
+    return true;
+}
+
+/// Supplies `create_if_missing` if the call names the argument after it.
+void complete_set_lax(ParsedArguments& arguments) {
+    if (arguments.size() == 4 && arguments[3]->GetAlias() == "null_value_treatment")
+        arguments.insert(arguments.begin() + 3,
+                         duckdb::make_uniq<duckdb::ConstantExpression>(Value::BOOLEAN(true)));
 }
 
 // ---- Aggregates
@@ -417,7 +457,10 @@ std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
     if (name == "unnest") translate_unnest(call);
     if (name == parser::kOperatorPlaceholder &&
         parser::is_word_at(text, location_of(call), "variadic"))
-        reject("VARIADIC is not supported", "Pass the elements as separate arguments.");
+        name = "variadic";
+    else if (pass_variadic_array(call))
+        return 1;
+    if (name == parser::kIntervalPlaceholder) return translate_interval_literal(call, text);
     if (name == parser::kOperatorPlaceholder) name = parser::operator_at(text, location_of(call));
     // The parser takes the schema in pg_dump's OPERATOR(public.<=>) for the operator's name.
     if (call.is_operator && name == "public")
@@ -453,6 +496,7 @@ std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
         return 0;
     }
     if (name == "make_interval") order_interval_parts(call.children);
+    if (name == "jsonb_set_lax") complete_set_lax(call.children);
     make_builtin(call, name);
     return name.ends_with("~*") ? quantify(expression, text) : 1;
 }

@@ -369,6 +369,9 @@ class Translator {
     }
 
     void visit_insert(duckdb::InsertStatement& insert) {
+        if (!insert.columns.empty() && parser::inserts_into_part(text_))
+            reject("INSERT cannot assign to an element or a field of a column",
+                   "Insert the whole value.");
         visit(insert.cte_map);
         if (insert.select_statement) visit(*insert.select_statement->node);
         if (insert.on_conflict_info) {

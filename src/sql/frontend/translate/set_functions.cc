@@ -16,6 +16,7 @@
 #include <duckdb/parser/tableref/table_function_ref.hpp>
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 
+#include "base/ascii.h"
 #include "base/sqlstate.h"
 #include "builtins/engine/builtin.h"
 #include "builtins/engine/builtin_operators.h"
@@ -45,6 +46,24 @@ const Builtin* find_set(const std::string& name) {
 bool is_set(const FunctionExpression& call) {
     return find_set(call.function_name) != nullptr &&
            (call.function_name != "json_each" || call.children.size() == 1);
+}
+
+/// Whether the expression is a decimal literal or a cast to `numeric`.
+bool is_written_as_numeric(const ParsedPtr& argument) {
+    if (argument->GetExpressionClass() == ExpressionClass::CONSTANT)
+        return argument->Cast<duckdb::ConstantExpression>().value.type().id() ==
+               duckdb::LogicalTypeId::DECIMAL;
+    if (argument->GetExpressionClass() != ExpressionClass::CAST) return false;
+    // Before binding, the type is only a quoted name.
+    std::string type = lower_ascii(argument->Cast<duckdb::CastExpression>().cast_type.ToString());
+    std::erase(type, '"');
+    return type.starts_with("decimal") || type.starts_with("numeric");
+}
+
+/// DuckDB's table function cannot be overloaded with a `Builtin`, so the syntax has to decide.
+void choose_series(FunctionExpression& call) {
+    if (call.function_name == kSeries && std::ranges::any_of(call.children, is_written_as_numeric))
+        call.function_name = "numeric_series";
 }
 
 ParsedPtr unnested(ParsedPtr list) {
@@ -258,6 +277,7 @@ Place child_context(const duckdb::ParsedExpression& expression, Place place) {
 bool unnest_set_function(ParsedPtr& expression, Place place, std::string_view text) {
     FunctionExpression* const call = as_postgres_call(*expression, text);
     if (call == nullptr) return false;
+    if (place == Place::kOutput) choose_series(*call);
     const std::string name = call->function_name;
     const bool has_other_meaning = name == kSeries || name == "regexp_matches";
     if (has_other_meaning ? place != Place::kOutput : !is_set(*call)) return false;
@@ -308,6 +328,8 @@ bool translate_table_function(TableTree& table, std::string_view text) {
     }
     FunctionExpression* const call = as_postgres_call(*function, text);
     if (call == nullptr) return false;
+    const std::string written = call->function_name;
+    choose_series(*call);
     const std::string name = call->function_name;
     const bool is_unnamed = table->column_name_alias.empty();
     if (name == "unnest") translate_unnest(*call);
@@ -318,7 +340,7 @@ bool translate_table_function(TableTree& table, std::string_view text) {
     const bool is_scalar =
         find_set(name) == nullptr && (find_builtin(name) != nullptr || has_sql_expansion(name));
     if (!is_scalar && !is_set(*call) && !parser::makes_records(name)) return false;
-    if (table->alias.empty()) table->alias = name;
+    if (table->alias.empty()) table->alias = written;
     if (parser::makes_records(name)) {
         select_records(table, text);
     } else if (is_scalar) {

@@ -94,7 +94,7 @@ class Translator {
                     tokens.push_back(result_.substr(start));
             }
         }
-        auto search = pattern::Search::make(result_, !is_lazy_);
+        auto search = pattern::Search::make(with_greediness(), !is_lazy_);
         if (!search) return invalid(search.error().substr(0, search.error().find(':')));
         if (!are_word_edges_unambiguous(tokens))
             return unsupported(R"(\m or \M without an adjacent ASCII word character, such as \w)");
@@ -137,10 +137,42 @@ class Translator {
             return read_escape(false);
         } else {
             rest_.remove_prefix(1);
+            note_structure(c);
             result_ += c;
             is_lazy_ = is_lazy_ || (std::string_view("*+?}").contains(c) && rest_.starts_with('?'));
         }
         return {};
+    }
+
+    /// Records groups and quantifiers. `c` is about to be appended to the result.
+    void note_structure(char c) {
+        const std::size_t at = result_.size();
+        const bool is_suffix = result_.ends_with('(') || (!ends_.empty() && ends_.back() == at);
+        const bool ends_bound = c == '}' && is_in_bound_;
+        is_in_bound_ = c == '{' ? !rest_.empty() && is_digit(rest_[0]) : is_in_bound_ && c != '}';
+        if (c == '*' || c == '+' || (c == '?' && !is_suffix) || ends_bound) ends_.push_back(at + 1);
+        if (c == '(') open_groups_.push_back(at);
+        if (c != ')' || open_groups_.empty()) return;
+        const std::size_t begin = open_groups_.back();
+        open_groups_.pop_back();
+        if (!rest_.starts_with("{1,1}")) return;
+        while (!forced_.empty() && forced_.back().begin > begin) forced_.pop_back();
+        forced_.push_back({.begin = begin, .end = at, .is_lazy = rest_.starts_with("{1,1}?")});
+    }
+
+    /// `{1,1}` makes a whole group greedy, and `{1,1}?` makes it lazy (§9.7.3.5). RE2 has
+    /// greediness only for each quantifier.
+    [[nodiscard]] std::string with_greediness() const {
+        std::string pattern;
+        std::size_t copied = 0;
+        auto group = forced_.begin();
+        for (const std::size_t end : ends_) {
+            while (group != forced_.end() && group->end < end) ++group;
+            if (group == forced_.end() || group->begin >= end) continue;
+            pattern.append(result_, copied, end - copied).append(group->is_lazy ? "?" : "");
+            copied = end + (result_[end] == '?' ? 1 : 0);
+        }
+        return pattern.append(result_, copied);
     }
 
     Done read_brackets() {
@@ -218,6 +250,16 @@ class Translator {
     Flags flags_;
     std::string result_;
     bool is_lazy_ = false;
+    bool is_in_bound_ = false;
+    /// The rest are positions in `result_`, in ascending order.
+    struct ForcedGroup {
+        std::size_t begin = 0;
+        std::size_t end = 0;
+        bool is_lazy = false;
+    };
+    std::vector<ForcedGroup> forced_;
+    std::vector<std::size_t> open_groups_;
+    std::vector<std::size_t> ends_;  ///< of quantifiers, before any `?` that makes them lazy
 };
 
 /// `\1` to `\9` are groups, and `\&` is the whole match.

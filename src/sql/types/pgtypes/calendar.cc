@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "base/calendar.h"
+#include "pgtypes/zones.h"
 
 namespace dlog::pgtypes {
 
@@ -212,9 +213,10 @@ char* print_timestamp(char* at, std::int64_t timestamp_us, bool has_zone, const 
         at = print_time(print(print_day(at, day, style), " "), time_us);
     }
     if (has_zone && style.dates != DateStyle::kIso) *at++ = ' ';
-    // PostgreSQL's non-ISO styles print abbreviations such as CET, which are unavailable here.
-    const bool is_named = style.dates != DateStyle::kIso && !style.zone;
-    if (has_zone) at = is_named ? print(at, "UTC") : print_offset(at, offset_s);
+    std::string name;
+    if (has_zone && style.dates != DateStyle::kIso)
+        name = style.zone ? abbreviation_at(style.zone->name(), timestamp_us, offset_s) : "UTC";
+    if (has_zone) at = name.empty() ? print_offset(at, offset_s) : print(at, name);
     return day.year > 0 ? at : print(at, kBeforeChrist);
 }
 

@@ -13,6 +13,8 @@ namespace dlog::pgtypes {
 
 /// PostgreSQL's epoch is 2000-01-01, whereas the Unix epoch is 1970-01-01.
 inline constexpr std::int32_t kDaysTo2000 = 10'957;
+/// Julian day 0 is 4714-11-24 BC, the earliest date and timestamp.
+inline constexpr std::int32_t kJulianEpochDays = -2'440'588;
 inline constexpr std::int64_t kSecondUs = 1'000'000;
 inline constexpr std::int64_t kMinuteUs = 60 * kSecondUs;
 inline constexpr std::int64_t kHourUs = 60 * kMinuteUs;

@@ -2,6 +2,7 @@
 /// of its output styles and in the formats that drivers send.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <expected>
 #include <optional>
@@ -33,12 +34,34 @@ struct Moment {
     [[nodiscard]] std::optional<std::int64_t> utc_us(contract::TimeZone* usual) const;
 };
 
+struct MomentContext {
+    /// Whether the type has no date, so that "040506" is a time.
+    bool is_time = false;
+    /// The local date, time and offset. Without it, `is_relative_time` input is rejected.
+    const Moment* now = nullptr;
+};
+
 /// `order` is for dates that do not begin with a year of three or more digits.
-[[nodiscard]] std::expected<Moment, TimeError> parse_moment(std::string_view text, DateOrder order);
+[[nodiscard]] std::expected<Moment, TimeError> parse_moment(std::string_view text, DateOrder order,
+                                                            MomentContext context = {});
+
+/// Whether the text has one of the words `now`, `today`, `tomorrow` and `yesterday`.
+[[nodiscard]] bool is_relative_time(std::string_view text);
+
+/// The fields of an interval type, as in `DAY TO SECOND`.
+enum class IntervalField : std::uint8_t { kYear, kMonth, kDay, kHour, kMinute, kSecond };
+inline constexpr std::array<std::string_view, 6> kIntervalFields = {"year", "month",  "day",
+                                                                    "hour", "minute", "second"};
+struct IntervalFields {
+    IntervalField first = IntervalField::kYear;
+    /// The unit of a final number without one. Smaller fields are dropped from the result.
+    IntervalField last = IntervalField::kSecond;
+};
 
 /// In the `sql_standard` style, a single leading minus applies to all parts.
 [[nodiscard]] std::expected<Interval, TimeError> parse_interval(
-    std::string_view text, IntervalStyle style = IntervalStyle::kPostgres);
+    std::string_view text, IntervalStyle style = IntervalStyle::kPostgres,
+    IntervalFields fields = {});
 
 /// Takes "5", "05:30", "0530" or "05:30:10" for hours, minutes and seconds, and returns seconds.
 [[nodiscard]] std::optional<std::int32_t> parse_offset(std::string_view text);

@@ -93,7 +93,8 @@ constexpr std::pair<std::string_view, std::string_view> kZoneAbbreviations[] = {
     {"Pacific/Rarotonga", "CKT"},
 };
 
-/// Zones that have had no other abbreviations since 1997. Daylight saving time is one hour ahead.
+/// Zones that have had no other abbreviations since 1997, or since 1984 for those west of
+/// Greenwich. Daylight saving time is one hour ahead.
 struct CommonZones {
     std::int32_t minutes;
     std::string_view standard;
@@ -159,6 +160,7 @@ const Abbreviation* find_abbreviation(std::string_view name) {
 
 std::string abbreviation_at(std::string_view zone, std::int64_t local_us, std::int32_t offset_s) {
     constexpr std::int64_t k1997Us = 852'076'800 * kSecondUs;
+    constexpr std::int64_t k1984Us = 441'763'200 * kSecondUs;
     if (zone == "UTC" || zone == "Etc/UTC") return "UTC";
     if (zone == "GMT" || zone == "Etc/GMT") return "GMT";
     if (zone.starts_with("Etc/GMT"))
@@ -166,7 +168,7 @@ std::string abbreviation_at(std::string_view zone, std::int64_t local_us, std::i
                std::to_string(100 + std::abs(offset_s) / 3600).substr(1);
     for (const CommonZones& common : kCommonZones) {
         const std::size_t at = common.zones.find(zone);
-        if (local_us < k1997Us || at == std::string_view::npos ||
+        if (local_us < (common.minutes < 0 ? k1984Us : k1997Us) || at == std::string_view::npos ||
             (at > 0 && common.zones[at - 1] != ' ') ||
             common.zones.substr(at, common.zones.find(' ', at) - at) != zone)
             continue;
@@ -200,7 +202,12 @@ std::optional<std::int32_t> fixed_offset_s(std::string_view name) {
 std::int32_t offset_at_local(contract::TimeZone& zone, std::int64_t local_us) {
     const std::int32_t later_s = zone.offset_s(local_us + kDayUs);
     const bool is_later = zone.offset_s(local_us - later_s * kSecondUs) == later_s;
-    return is_later ? later_s : zone.offset_s(local_us - kDayUs);
+    if (is_later) return later_s;
+    const std::int32_t earlier_s = zone.offset_s(local_us - kDayUs);
+    // An abbreviation has the meaning that it had at the instant to which the time resolves.
+    const Abbreviation* const known = find_abbreviation(zone.name());
+    if (known == nullptr || known->zone.empty()) return earlier_s;
+    return zone.offset_s(local_us - earlier_s * kSecondUs);
 }
 
 }  // namespace dlog::pgtypes

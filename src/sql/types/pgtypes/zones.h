@@ -40,7 +40,7 @@ struct Abbreviation {
 [[nodiscard]] const Abbreviation* find_abbreviation(std::string_view name);
 
 /// Returns a zone's abbreviation for a local time and offset, or an empty string if unknown. ICU
-/// has no abbreviations, so only fixed offsets and common zones since 1997 are covered.
+/// has no abbreviations, so only fixed offsets and common zones in recent decades are covered.
 [[nodiscard]] std::string abbreviation_at(std::string_view zone, std::int64_t local_us,
                                           std::int32_t offset_s);
 

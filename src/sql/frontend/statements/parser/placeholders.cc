@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/parse_number.h"
 #include "base/sql_lexer.h"
 #include "base/sql_reader.h"
 
@@ -50,7 +51,8 @@ bool may_need_stand_ins(std::string_view text) {
         const char c = lower_ascii(text[at]);
         if (c == '#' || c == '?' || c == '~' || (c == '-' && is_here("->")) ||
             (c == 'l' && is_here("like")) || (c == '_' && is_here("_to_record")) ||
-            (c == 'v' && is_here("variadic")) || (c == 'o' && is_here("overriding")) ||
+            (c == 'i' && is_here("interval")) || (c == 'v' && is_here("variadic")) ||
+            (c == 'o' && is_here("overriding")) ||
             (c == 'c' && (is_here("constraint") || is_here("cypher"))) ||
             (c == 's' && (is_here("similar") || is_here("symmetric") || is_here("sparql"))))
             return true;
@@ -93,6 +95,8 @@ class Speller {
     struct List {
         std::optional<int> lambda_place;
         int place = 0;
+        bool is_substring = false;
+        bool awaits_escape = false;
     };
 
     [[nodiscard]] std::size_t offset_of(std::string_view part) const {
@@ -111,6 +115,15 @@ class Speller {
         if (word.is("similar") && next.is("to")) {
             replace(word.text, "LIKE");
             replace(next.text, "");
+        } else if (word.is("similar") && !lists_.empty() && lists_.back().is_substring &&
+                   ends_operand(previous_)) {
+            replace(word.text, "FROM");
+            lists_.back().awaits_escape = true;
+        } else if (word.is("escape") && !lists_.empty() && lists_.back().awaits_escape) {
+            replace(word.text, "FOR");
+            lists_.back().awaits_escape = false;
+        } else if (word.is("interval")) {
+            read_interval(offset_of(word.text));
         } else if (word.is("symmetric") && previous_.is("between")) {
             replace(word.text, "");
         } else if (word.is("variadic") && (previous_.is_sign('(') || previous_.is_sign(','))) {
@@ -139,6 +152,13 @@ class Speller {
         }
     }
 
+    void read_interval(std::size_t at) {
+        const auto literal = interval_literal_at(text_, at);
+        if (!literal) return;
+        replace(text_.substr(at, literal->end - at),
+                std::string(kIntervalPlaceholder) + '(' + std::string(literal->string) + ')');
+    }
+
     /// Tells `cypher('g', ...)` from a table of that name with a column list.
     [[nodiscard]] bool opens_with_string() const {
         SqlReader ahead = reader_;
@@ -147,7 +167,8 @@ class Speller {
 
     void read_sign(const SqlToken& token) {
         if (token.is_sign('(') || token.is_sign('['))
-            return lists_.push_back({.lambda_place = place_of_lambda(previous_)});
+            return lists_.push_back({.lambda_place = place_of_lambda(previous_),
+                                     .is_substring = previous_.is("substring")});
         if (!lists_.empty() && token.is_sign(',')) ++lists_.back().place;
         if (!lists_.empty() && (token.is_sign(')') || token.is_sign(']'))) lists_.pop_back();
         const std::string_view sign = operator_at(text_, offset_of(token.text));
@@ -177,6 +198,29 @@ class Speller {
 
 SqlReader reader_at(std::string_view text, std::size_t at) {
     return SqlReader(text.substr(std::min(at, text.size())));
+}
+
+std::optional<int> take_interval_field(SqlReader& reader) {
+    constexpr std::array kFields = {"year", "month", "day", "hour", "minute", "second"};
+    for (int i = 0; i < std::ssize(kFields); ++i)
+        if (reader.take({kFields.at(i)})) return i;
+    return std::nullopt;
+}
+
+/// Consumes "(2)" if it is next.
+std::optional<int> take_precision(SqlReader& reader) {
+    SqlReader ahead = reader;
+    if (!ahead.take_sign('(')) return std::nullopt;
+    const auto digits = parse_as<std::uint16_t>(ahead.peek().text);
+    ahead.skip();
+    if (!digits || !ahead.take_sign(')')) return std::nullopt;
+    reader = ahead;
+    return digits;
+}
+
+std::size_t next_offset(const SqlReader& reader, std::string_view text) {
+    return reader.is_at_end() ? text.size()
+                              : static_cast<std::size_t>(reader.peek().text.data() - text.data());
 }
 
 }  // namespace
@@ -213,6 +257,46 @@ bool is_symmetric_at(std::string_view text, std::size_t at) {
     SqlReader reader = reader_at(text, at);
     reader.take({"not"});
     return reader.take({"between", "symmetric"});
+}
+
+std::optional<IntervalLiteral> interval_literal_at(std::string_view text, std::size_t at) {
+    constexpr IntervalLiteral kPlain;
+    SqlReader reader = reader_at(text, at);
+    if (!reader.take({"interval"})) return std::nullopt;
+    std::optional<int> precision = take_precision(reader);
+    if (reader.peek().kind != SqlToken::Kind::kString) return std::nullopt;
+    IntervalLiteral literal{.string = reader.peek().text};
+    reader.skip();
+    if (!precision) {
+        const auto first = take_interval_field(reader);
+        const auto last = first && reader.take({"to"}) ? take_interval_field(reader) : first;
+        // Only YEAR TO MONTH has a month.
+        if (!last || *last < *first || (*first < 2 && *last > 1)) return std::nullopt;
+        if (last == kPlain.last) precision = take_precision(reader);
+        const bool is_number = literal.string.find_first_not_of("'+-.0123456789") == text.npos;
+        if (first == last && !precision && is_number) return std::nullopt;
+        literal.first = *first;
+        literal.last = *last;
+    }
+    literal.precision = precision.value_or(kPlain.precision);
+    literal.end = next_offset(reader, text);
+    return literal;
+}
+
+bool inserts_into_part(std::string_view text) {
+    const bool has_several = !is_word_at(text, 0, "insert");
+    for (SqlReader reader(text); !reader.is_at_end(); reader.skip()) {
+        if (!reader.take({"insert", "into"})) continue;
+        while (reader.take_name() && reader.take_sign('.')) {
+        }
+        if (reader.take({"as"})) reader.skip();
+        if (!reader.take_sign('(')) continue;
+        while (reader.take_name() && reader.take_sign(',')) {
+        }
+        if (reader.peek().is_sign('[') || reader.peek().is_sign('.')) return true;
+        if (!has_several) break;
+    }
+    return false;
 }
 
 bool makes_records(std::string_view function) {
@@ -254,9 +338,7 @@ ColumnDefinitions column_definitions_at(std::string_view text, std::size_t at) {
         }
     };
     read();
-    found.end = reader.is_at_end()
-                    ? text.size()
-                    : static_cast<std::size_t>(reader.peek().text.data() - text.data());
+    found.end = next_offset(reader, text);
     return found;
 }
 

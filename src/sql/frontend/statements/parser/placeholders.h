@@ -18,9 +18,13 @@ inline constexpr std::string_view kQuantifierPlaceholder = "_q_";
 /// `(name,_on_name_)` replaces `ON CONSTRAINT name` after ON CONFLICT.
 inline constexpr std::string_view kConstraintPlaceholder = "_on_name_";
 
-/// Returns `nullopt` if the SQL needs no placeholders. In addition to the three above:
+/// `_i_('1 2')` replaces an `IntervalLiteral`.
+inline constexpr std::string_view kIntervalPlaceholder = "_i_";
+
+/// Returns `nullopt` if the SQL needs no placeholders. In addition to those above:
 ///
 /// - LIKE replaces SIMILAR TO.
+/// - FROM and FOR replace the keywords in `substring(x SIMILAR pattern ESCAPE character)`.
 /// - Spaces replace SYMMETRIC, OVERRIDING SYSTEM VALUE, and the types in `jsonb_to_record(x) AS t(a
 /// int)`.
 /// - A table alias replaces the AS of `AS (a int)`.
@@ -37,6 +41,24 @@ inline constexpr std::string_view kConstraintPlaceholder = "_on_name_";
 
 /// Whether BETWEEN SYMMETRIC, perhaps after NOT, begins at this byte.
 [[nodiscard]] bool is_symmetric_at(std::string_view text, std::size_t at);
+
+/// `INTERVAL '1 2' DAY TO HOUR` or `INTERVAL(2) '1.234'`.
+struct IntervalLiteral {
+    std::string_view string;  ///< with its quotes
+    /// The range of fields, counted from 0 for YEAR to 5 for SECOND.
+    int first = 0;
+    int last = 5;
+    int precision = 6;
+    /// The byte after the literal.
+    std::size_t end = 0;
+};
+
+/// Returns `nullopt` if no such literal begins at this byte, or if DuckDB reads it correctly.
+[[nodiscard]] std::optional<IntervalLiteral> interval_literal_at(std::string_view text,
+                                                                 std::size_t at);
+
+/// Whether the column list of an INSERT has a subscript or a field, which DuckDB's parser drops.
+[[nodiscard]] bool inserts_into_part(std::string_view text);
 
 /// Whether this is `json_to_record` or a variant, whose columns are declared in the query.
 [[nodiscard]] bool makes_records(std::string_view function);

@@ -18,6 +18,8 @@ TEST_CASE("operators get stand-ins of their own length") {
     CHECK(spelt("a ILIKE ANY (b) OR a = ANY (b)") == "a ILIKE _q_ (b) OR a = ANY (b)");
     CHECK(spelt("json_to_record(a) t(b int, c numeric(9, 2))") ==
           "json_to_record(a) t(b    , c              )");
+    CHECK(spelt("interval '1 2' day to hour") == "_i_('1 2')                ");
+    CHECK(spelt("substring(a SIMILAR b ESCAPE c)") == "substring(a FROM    b FOR    c)");
     CHECK(operator_at("a->>-1", 1) == "->>");
     CHECK(operator_at("OPERATOR(pg_catalog.!~) a", 0) == "!~");
 }

@@ -22,6 +22,7 @@
 #include "duck/plan_expressions.h"
 #include "duck/types/json_fields.h"
 #include "duck/types/session_client.h"
+#include "pgtypes/time_input.h"
 #include "translate/dependencies.h"
 #include "translate/statement_rules.h"
 
@@ -36,7 +37,6 @@ using duckdb::LogicalTypeId;
 constexpr std::array<std::string_view, 9> kZoneIndependent = {
     "timezone", "epoch",    "epoch_ms", "epoch_us",      "to_timestamp",
     "least",    "greatest", "fit_type", "apply_modifier"};
-constexpr std::array kRelativeTimes = {"now", "today", "tomorrow", "yesterday"};
 constexpr std::size_t kGeneratedBytesBase = 8 << 10;
 constexpr std::size_t kGeneratedGrowthMax = 8;
 /// The limit for one chunk of rows in background work, which all tables and users share.
@@ -71,9 +71,7 @@ void check_immutable_cast(const duckdb::BoundCastExpression& cast) {
     if (parses_time && cast.child->GetExpressionClass() == ExpressionClass::BOUND_CONSTANT) {
         const std::string text =
             lower_ascii(cast.child->Cast<duckdb::BoundConstantExpression>().value.ToString());
-        const auto is_in_text = [&](const char* word) { return text.contains(word); };
-        if (std::ranges::none_of(kRelativeTimes, is_in_text) &&
-            (!has_time_zone(to) || names_time_zone(text)))
+        if (!pgtypes::is_relative_time(text) && (!has_time_zone(to) || names_time_zone(text)))
             return;
     }
     reject_mutable("the cast from " + from.ToString() + " to " + to.ToString());

@@ -36,9 +36,45 @@ using duckdb::Value;
 
 using Lines = std::map<std::string_view, std::vector<const Builtin*>>;
 
+constexpr Builtin variadic_form(std::string_view name, std::string_view signature, int traits = 0) {
+    return {name, signature, [](Call& call) { return call.run_variadic(); }, traits};
+}
+
+constexpr Builtin kVariadicBuiltins[] = {
+    {"variadic", "any -> any", nullptr, 0,
+     [](BoundArguments& /*arguments*/) -> const char* {
+         reject("VARIADIC is not supported here", "Pass the elements as separate arguments.");
+     }},
+    variadic_form("concat_variadic", "array -> text"),
+    variadic_form("concat_ws_variadic", "text array -> text"),
+    variadic_form("format_variadic", "text array -> text", kTakesNull),
+    variadic_form("num_nulls_variadic", "array -> int4"),
+    variadic_form("num_nonnulls_variadic", "array -> int4"),
+    variadic_form("json_build_array_variadic", "array -> json"),
+    variadic_form("jsonb_build_array_variadic", "array -> jsonb"),
+    variadic_form("json_build_object_variadic", "array -> json"),
+    variadic_form("jsonb_build_object_variadic", "array -> jsonb"),
+    variadic_form("json_extract_path_variadic", "json text[] -> json"),
+    variadic_form("jsonb_extract_path_variadic", "jsonb text[] -> jsonb"),
+    variadic_form("json_extract_path_text_variadic", "json text[] -> text"),
+    variadic_form("jsonb_extract_path_text_variadic", "jsonb text[] -> text"),
+};
+
+/// Adds a column for each element of all dimensions.
+void add_element_columns(const Value& array, duckdb::DataChunk& to) {
+    for (const Value& element : duckdb::ListValue::GetChildren(array)) {
+        check_value_size(to.data.size() * (sizeof(duckdb::Vector) + builtins::kElementBytes));
+        if (!element.IsNull() && is_array_type(element.type()))
+            add_element_columns(element, to);
+        else
+            to.data.emplace_back(element);
+    }
+}
+
 template <class Use>
 void for_each_line(const Use& use) {
-    for (const auto table : {json_builtins(), text_builtins(), time_builtins(), calendar_builtins(),
+    for (const auto table : {std::span<const Builtin>(kVariadicBuiltins), json_builtins(),
+                             text_builtins(), time_builtins(), calendar_builtins(),
                              modifier_builtins(), array_builtins(), number_builtins()})
         for (const Builtin& builtin : table) use(builtin);
 }
@@ -252,6 +288,18 @@ const builtins::Regexp& Call::regexp(std::string_view pattern, std::string_view 
 
 ZoneLookup& Call::zones() {
     return zones_ ? *zones_ : zones_.emplace(context());
+}
+
+Value Call::run_variadic() {
+    duckdb::DataChunk arguments;
+    for (std::size_t i = 0; i + 1 < size(); ++i) arguments.data.emplace_back(value(i));
+    if (!is_null(size() - 1)) add_element_columns(value(size() - 1), arguments);
+    arguments.SetCardinality(1);
+    std::string_view name =
+        plain_name(state_.expr.Cast<duckdb::BoundFunctionExpression>().function.name);
+    name.remove_suffix(kVariadicSuffix.size());
+    Call call(arguments, state_, result_);
+    return find_builtin(name)->run(call);
 }
 
 Value Call::time(std::int64_t micros) const {

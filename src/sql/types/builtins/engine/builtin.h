@@ -64,6 +64,9 @@ class Call {
 
     [[nodiscard]] ZoneLookup& zones();
 
+    /// Runs the variadic function, with the elements of the last argument as its last arguments.
+    [[nodiscard]] duckdb::Value run_variadic();
+
     /// Builds the result of a function that returns `time`, `timestamp` or `timestamptz`.
     [[nodiscard]] duckdb::Value time(std::int64_t micros) const;
     /// Builds the result of a function that returns a list.
@@ -109,6 +112,9 @@ struct Builtin {
 };
 
 using enum Builtin::Trait;
+
+/// Ends the name of the entry for a call with the keyword VARIADIC.
+inline constexpr std::string_view kVariadicSuffix = "_variadic";
 
 std::span<const Builtin> json_builtins();
 std::span<const Builtin> text_builtins();

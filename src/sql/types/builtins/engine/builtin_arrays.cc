@@ -10,6 +10,7 @@
 #include "duck/memory_limit.h"
 #include "duck/types/postgres_text.h"
 #include "duck/types/sort_key.h"
+#include "duck/types/type_names.h"
 #include "duck/types/vector_type.h"
 
 namespace dlog::duck {
@@ -227,13 +228,35 @@ const char* flatten_dimensions(BoundArguments& arguments) {
         raise(sqlstate::kUndefinedFunction, "function unnest(vector) does not exist",
               "Cast the vector to real[].");
     std::size_t count = 0;
-    for (const auto* type = &arguments[0]->return_type;
-         type->id() == LogicalTypeId::LIST && !is_vector(*type);
+    for (const auto* type = &arguments[0]->return_type; is_array_type(*type);
          type = &duckdb::ListType::GetChildType(*type))
         ++count;
     if (count > 2)
         reject("unnest() supports at most two array dimensions", "Use unnest(flatten(array)).");
     return count == 2 ? "flatten" : "";
+}
+
+/// DuckDB would slice the text of a type that is stored as a string.
+const char* check_sliced_type(BoundArguments& arguments) {
+    const duckdb::LogicalType& type = arguments[0]->return_type;
+    if (type.id() == LogicalTypeId::VARCHAR && type.HasAlias())
+        raise(sqlstate::kDatatypeMismatch, "a " + postgres_name(type) + " value cannot be sliced");
+    return "";
+}
+
+/// Returns the labels between two bounds. NULL is no bound.
+Value labels_between(Call& call) {
+    const duckdb::LogicalType& type = call.type(0);
+    if (type.id() != LogicalTypeId::ENUM)
+        raise(sqlstate::kUndefinedFunction, "enum_range() takes two values of one enum type");
+    const auto position = [&](std::size_t i) {
+        return static_cast<std::size_t>(duckdb::EnumType::GetPos(type, call.value(i).ToString()));
+    };
+    const std::size_t end = call.is_null(1) ? duckdb::EnumType::GetSize(type) : position(1) + 1;
+    ArrayElements labels;
+    for (std::size_t i = call.is_null(0) ? 0 : position(0); i < end; ++i)
+        labels.push_back(Value::ENUM(i, type));
+    return call.list(std::move(labels));
 }
 
 /// IS NULL or IS NOT NULL of a row.
@@ -268,6 +291,8 @@ constexpr Builtin kArrayBuiltins[] = {
     {"row_is_null", "any -> bool", all_fields_are<true>, kTakesNull},
     {"row_is_not_null", "any -> bool", all_fields_are<false>, kTakesNull},
     {"unnest_input", "any -> any", nullptr, 0, flatten_dimensions},
+    {"slice_input", "any -> any", nullptr, 0, check_sliced_type},
+    {"enum_range", "element element -> array", labels_between, kTakesNull},
     {"distinct_elements", "array -> array", distinct_elements, 0,
      [](BoundArguments& arguments) {
          return needs_sort_key(arguments[0]->return_type) ? nullptr : "";

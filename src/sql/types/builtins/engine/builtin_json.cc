@@ -56,11 +56,14 @@ std::string scalar_text(duckdb::ClientContext& context, const Value& value) {
         case LogicalTypeId::TIMESTAMP_TZ:
             return iso_time(postgres_text(context, value));
         default:
-            return value.type().IsIntegral() ? value.ToString() : postgres_text(context, value);
+            if (value.type().IsIntegral() && !value.type().HasAlias()) return value.ToString();
+            return postgres_text(context, value);
     }
 }
 
-void append_json(std::string& to, duckdb::ClientContext& context, const Value& value) {
+/// `comma` separates the outermost elements or fields.
+void append_json(std::string& to, duckdb::ClientContext& context, const Value& value,
+                 const char* comma = ",") {
     const LogicalType& type = value.type();
     check_value_size(to.size());
     if (value.IsNull()) {
@@ -72,7 +75,7 @@ void append_json(std::string& to, duckdb::ClientContext& context, const Value& v
     } else if (type.id() == LogicalTypeId::LIST) {
         to += '[';
         for (const Value& element : duckdb::ListValue::GetChildren(value)) {
-            if (&element != duckdb::ListValue::GetChildren(value).data()) to += ',';
+            if (&element != duckdb::ListValue::GetChildren(value).data()) to += comma;
             append_json(to, context, element);
         }
         to += ']';
@@ -80,7 +83,7 @@ void append_json(std::string& to, duckdb::ClientContext& context, const Value& v
         const auto& fields = duckdb::StructValue::GetChildren(value);
         for (std::size_t i = 0; i < fields.size(); ++i) {
             const std::string& name = duckdb::StructType::GetChildName(type, i);
-            to += i == 0 ? '{' : ',';
+            to += i == 0 ? "{" : comma;
             builtins::append_string(to, name.empty() ? "f" + std::to_string(i + 1) : name);
             to += ':';
             append_json(to, context, fields[i]);
@@ -112,7 +115,7 @@ Value json_result(const Call& call, std::string json) {
 
 Value to_json(Call& call) {
     std::string json;
-    append_json(json, call.context(), call.value(0));
+    append_json(json, call.context(), call.value(0), call.truth_or(1, false) ? ",\n " : ",");
     return json_result(call, std::move(json));
 }
 
@@ -443,8 +446,8 @@ constexpr Builtin kJsonBuiltins[] = {
      [](Call& call) { return Value::BLOB_RAW(sort_key_of(call.value(0))); }},
     {"jsonb_key", "jsonb -> jsonb", canonical_key},
     {"json_record_field", "json text element -> element", record_field, kTakesNull},
-    {"row_to_json", "any -> json", to_json},
-    {"array_to_json", "array -> json", to_json},
+    {"row_to_json", "any bool? -> json", to_json},
+    {"array_to_json", "array bool? -> json", to_json},
     {"to_json", "any -> json", to_json},
     {"to_jsonb", "any -> jsonb", to_json},
     {"json_build_array", "any... -> json", build_array, kTakesNull},

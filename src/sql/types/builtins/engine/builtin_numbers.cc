@@ -4,7 +4,9 @@
 #include <charconv>
 #include <cmath>
 #include <numbers>
+#include <numeric>
 
+#include <duckdb/common/types/decimal.hpp>
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 
 #include "base/sqlstate.h"
@@ -15,6 +17,7 @@
 #include "builtins/number_template.h"
 #include "builtins/numeral.h"
 #include "builtins/texts.h"
+#include "duck/memory_limit.h"
 #include "duck/types/numeric.h"
 #include "duck/types/type_names.h"
 
@@ -64,6 +67,16 @@ Value scale(Call& call) {
     Numeral number = decimal_at(call, 0);
     if (is_least) number.trim_zeros();
     return Value::INTEGER(static_cast<std::int32_t>(number.fraction.size()));
+}
+
+/// DuckDB has gcd() and lcm() only for BIGINT, in which they cannot overflow for these arguments.
+template <bool wants_multiple>
+Value common_factor(Call& call) {
+    const auto one = call.value(0).GetValue<std::int64_t>();
+    const auto other = call.value(1).GetValue<std::int64_t>();
+    const std::int64_t result = wants_multiple ? std::lcm(one, other) : std::gcd(one, other);
+    if (result > INT32_MAX) raise(sqlstate::kNumericValueOutOfRange, "integer out of range");
+    return Value::INTEGER(static_cast<std::int32_t>(result));
 }
 
 /// The shift count is taken modulo the bit width, as in PostgreSQL on x86-64 and ARM64.
@@ -158,17 +171,28 @@ Quad quad_at(const Call& call, std::size_t i) {
            quad_power_of_ten(decimal_scale(call.type(i)));
 }
 
+Value decimal_value(duckdb::hugeint_t units, const LogicalType& type) {
+    const std::uint8_t width = duckdb::DecimalType::GetWidth(type);
+    const std::uint8_t scale = duckdb::DecimalType::GetScale(type);
+    if (width > duckdb::Decimal::MAX_WIDTH_INT64) return Value::DECIMAL(units, width, scale);
+    return Value::DECIMAL(static_cast<std::int64_t>(units), width, scale);
+}
+
 Value numeric_value(const Call& call, Quad number) {
-    const LogicalType& type = call.result_type();
-    return Value::DECIMAL(rounded_decimal(number, type), duckdb::DecimalType::GetWidth(type),
-                          duckdb::DecimalType::GetScale(type));
+    return decimal_value(rounded_decimal(number, call.result_type()), call.result_type());
 }
 
 Value numeric_power(Call& call) {
     const Quad base = quad_at(call, 0);
     const Quad exponent = quad_at(call, 1);
     check_power_domain(base, exponent);
-    return numeric_value(call, __builtin_powf128(base, exponent));
+    const Quad power = __builtin_powf128(base, exponent);
+    // PostgreSQL keeps 16 significant digits, unless the exponent is an integer.
+    constexpr Quad kPowerMin = 1e-12Q;
+    if (power > 0 && power < kPowerMin && exponent != __builtin_floorf128(exponent))
+        raise(sqlstate::kNumericValueOutOfRange, "the power is too small for 18 decimal places",
+              "Cast an operand to double precision.");
+    return numeric_value(call, power);
 }
 
 const char* delegate_power(BoundArguments& arguments) {
@@ -236,6 +260,27 @@ const char* prepare_width_bucket(BoundArguments& arguments) {
     if (!are_numeric(arguments))
         for (std::size_t i = 0; i < 3; ++i) cast_argument(arguments[i], LogicalType::DOUBLE);
     return nullptr;
+}
+
+/// generate_series() of exact numbers. The elements have the common type of the arguments.
+Value numeric_series(Call& call) {
+    const LogicalType& type = call.type(0);
+    if (type.id() != LogicalTypeId::DECIMAL)
+        raise(sqlstate::kUndefinedFunction,
+              "function generate_series(" + postgres_name(type) + ") does not exist");
+    const auto units = [](const Value& value) {
+        return units_of(duckdb::IntegralValue::Get(value));
+    };
+    const Units step = units(call.size() > 2 ? call.value(2) : Value(1).DefaultCastAs(type));
+    if (step == 0) raise(sqlstate::kInvalidParameterValue, "step size cannot equal zero");
+    const Units last = units(call.value(1));
+    duckdb::vector<Value> numbers;
+    for (Units next = units(call.value(0)); step > 0 ? next <= last : next >= last;) {
+        check_value_size(numbers.size() * builtins::kElementBytes);
+        numbers.push_back(decimal_value(checked_decimal(next, type), type));
+        if (__builtin_add_overflow(next, step, &next)) break;
+    }
+    return call.list(std::move(numbers));
 }
 
 // ---- Trigonometry in degrees. Results are exact where possible: sind(30) is 0.5.
@@ -312,6 +357,9 @@ constexpr Builtin kNumberBuiltins[] = {
      [](BoundArguments& arguments) { return are_numeric(arguments) ? nullptr : "ln"; }},
     {"log", "numeric numeric? -> numeric", numeric_logarithm, 0, delegate_logarithm},
     {"log10", "numeric -> numeric", numeric_logarithm, 0, delegate_logarithm},
+    {"gcd", "int4 int4 -> int4", common_factor<false>},
+    {"lcm", "int4 int4 -> int4", common_factor<true>},
+    {"numeric_series", "element element element? -> array", numeric_series, kSet},
     {"scale", "numeric -> int4", scale<false>},
     {"min_scale", "numeric -> int4", scale<true>},
     {"width_bucket", "numeric numeric numeric int -> int4", width_bucket, 0, prepare_width_bucket},

@@ -38,6 +38,31 @@ void expect_no_zero(duckdb::DataChunk& operands, const duckdb::Value& zero) {
         if (!operands.GetValue(0, rows.get_index(i)).IsNull()) raise_division_by_zero();
 }
 
+/// DuckDB reports an overflow for the remainder of the least integer and -1, which is 0.
+void allow_remainder_of_minimum(ScalarFunction& function) {
+    function.SetFunctionCallback(
+        [run = function.GetFunctionCallback()](
+            duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb::Vector& result) {
+            try {
+                run(input, state, result);
+            } catch (const duckdb::OutOfRangeException&) {
+                duckdb::Vector remainders(result.GetType(), input.size());
+                for (duckdb::idx_t row = 0; row < input.size(); ++row) {
+                    duckdb::Value value = input.GetValue(1, row);
+                    if (const duckdb::Value dividend = input.GetValue(0, row); dividend.IsNull())
+                        value = dividend;
+                    else if (!value.IsNull())
+                        value = duckdb::Value::HUGEINT(dividend.GetValue<duckdb::hugeint_t>() %
+                                                       value.GetValue<duckdb::hugeint_t>());
+                    remainders.SetValue(row, value);
+                }
+                if (input.AllConstant())
+                    remainders.SetVectorType(duckdb::VectorType::CONSTANT_VECTOR);
+                result.Reference(remainders);
+            }
+        });
+}
+
 duckdb::unique_ptr<duckdb::FunctionData> bind_division(ClientContext& context,
                                                        ScalarFunction& function,
                                                        BoundArguments& operands) {
@@ -50,6 +75,7 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_division(ClientContext& context,
     if (!place.IsValid()) error.Throw();
     ScalarFunction own = all.GetFunctionByOffset(place.GetIndex());
     auto data = own.HasBindCallback() ? own.GetBindCallback()(context, own, operands) : nullptr;
+    if (name == "%" && own.GetReturnType().IsIntegral()) allow_remainder_of_minimum(own);
     function.arguments = own.arguments;
     function.SetReturnType(own.GetReturnType());
     function.SetFunctionCallback(

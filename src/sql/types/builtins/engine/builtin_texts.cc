@@ -127,8 +127,9 @@ Value blake3_hashed(Call& call) {
     return Value::BLOB(hash.data(), hash.size());
 }
 
-std::size_t byte_index(const Call& call) {
-    const std::int64_t last = std::ssize(call.text(0)) - 1;
+/// Returns the second argument, which must be less than `size`.
+std::size_t checked_index(const Call& call, std::size_t size) {
+    const std::int64_t last = static_cast<std::int64_t>(size) - 1;
     if (call.integer(1) < 0 || call.integer(1) > last)
         raise(sqlstate::kArraySubscriptError, "index " + std::to_string(call.integer(1)) +
                                                   " out of valid range, 0.." +
@@ -138,8 +139,30 @@ std::size_t byte_index(const Call& call) {
 
 Value set_byte(Call& call) {
     std::string bytes(call.text(0));
-    bytes[byte_index(call)] = static_cast<char>(call.integer(2));
+    bytes[checked_index(call, bytes.size())] = static_cast<char>(call.integer(2));
     return Value::BLOB_RAW(bytes);
+}
+
+/// get_bit, or set_bit if there is a third argument. The lowest bit of a byte is its first.
+Value access_bit(Call& call) {
+    std::string bytes(call.text(0));
+    const std::size_t index = checked_index(call, bytes.size() * 8);
+    char& byte = bytes[index / 8];
+    const int mask = 1 << index % 8;
+    if (call.size() == 2) return count_value((byte & mask) != 0 ? 1 : 0);
+    if (call.integer(2) != 0 && call.integer(2) != 1)
+        raise(sqlstate::kInvalidParameterValue, "new bit must be 0 or 1");
+    byte = static_cast<char>(call.integer(2) == 1 ? byte | mask : byte & ~mask);
+    return Value::BLOB_RAW(bytes);
+}
+
+template <bool trims_start, bool trims_end>
+Value trim_bytes(Call& call) {
+    std::string_view bytes = call.text(0);
+    if (trims_end) bytes = bytes.substr(0, bytes.find_last_not_of(call.text(1)) + 1);
+    if (trims_start)
+        bytes.remove_prefix(std::min(bytes.find_first_not_of(call.text(1)), bytes.size()));
+    return string_value(call, bytes);
 }
 
 Value byte_count(Call& call) {
@@ -404,9 +427,20 @@ constexpr Builtin kTextBuiltins[] = {
     {"blake3", "bytea -> bytea", blake3_hashed},
     {"get_byte", "bytea int -> int4",
      [](Call& call) {
-         return count_value(static_cast<std::uint8_t>(call.text(0)[byte_index(call)]));
+         const std::string_view bytes = call.text(0);
+         return count_value(static_cast<std::uint8_t>(bytes[checked_index(call, bytes.size())]));
      }},
     {"set_byte", "bytea int int -> bytea", set_byte},
+    {"get_bit", "bytea int -> int4", access_bit},
+    {"set_bit", "bytea int int -> bytea", access_bit},
+    {"trim", "text text -> text", nullptr, 0, [](BoundArguments& /*arguments*/) { return "trim"; }},
+    {"ltrim", "text text -> text", nullptr, 0,
+     [](BoundArguments& /*arguments*/) { return "ltrim"; }},
+    {"rtrim", "text text -> text", nullptr, 0,
+     [](BoundArguments& /*arguments*/) { return "rtrim"; }},
+    {"trim", "bytea bytea -> bytea", trim_bytes<true, true>},
+    {"ltrim", "bytea bytea -> bytea", trim_bytes<true, false>},
+    {"rtrim", "bytea bytea -> bytea", trim_bytes<false, true>},
     {"~~", "text text -> bool", nullptr, 0, like<0>},
     {"!~~", "text text -> bool", nullptr, 0, like<1>},
     {"~~*", "text text -> bool", nullptr, 0, like<2>},

@@ -10,6 +10,7 @@
 #include "builtins/time_template.h"
 #include "contract/cluster_time.h"
 #include "duck/memory_limit.h"
+#include "duck/types/postgres_casts.h"
 #include "duck/types/session_client.h"
 #include "pgtypes/zones.h"
 
@@ -70,7 +71,20 @@ Value date_bin(Call& call) {
         raise(sqlstate::kDatetimeFieldOverflow, "origin out of range");
     const std::int64_t micros =
         value_or_raise(builtins::date_bin(call.interval(0), call.integer(1), call.integer(2)));
-    return call.time(micros);
+    return call.time(checked_timestamp(micros));
+}
+
+/// The arguments are the text, the first and the last `IntervalField`, and the precision.
+Value interval_literal(Call& call) {
+    const auto field = [&](std::size_t i) {
+        return static_cast<pgtypes::IntervalField>(
+            std::clamp<std::int64_t>(call.integer(i), 0, pgtypes::kIntervalFields.size() - 1));
+    };
+    const auto given = pgtypes::parse_interval(call.text(0), style_of(call.context()).intervals,
+                                               {.first = field(1), .last = field(2)});
+    if (!given) raise(input_error(given.error(), call.result_type(), call.text(0)));
+    return Value::INTERVAL(given->months, given->days,
+                           value_or_raise(builtins::round_micros(given->time_us, call.integer(3))));
 }
 
 Value make_interval(Call& call) {
@@ -169,6 +183,8 @@ constexpr Builtin kTimeBuiltins[] = {
     {"date_bin", "interval timestamptz timestamptz -> timestamptz", date_bin},
     {"date_bin", "interval timestamp timestamp -> timestamp", date_bin},
     {"make_interval", "int? int? int? int? int? int? float? -> interval", make_interval},
+    {"interval_literal", "text int int int -> interval", interval_literal},
+    {"relative_time", "text -> text", [](Call& call) { return call.value(0); }, kStable},
     {"justify_days", "interval -> interval",
      [](Call& call) { return interval_value(builtins::justify_days(call.interval(0))); }},
     {"justify_hours", "interval -> interval",

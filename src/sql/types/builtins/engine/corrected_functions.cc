@@ -58,7 +58,7 @@ void add_zoned_interval(DataChunk& input, ExpressionState& state, Vector& result
             const duckdb::timestamp_t local(to_local(*zone, time));
             time = to_utc(*zone, duckdb::Interval::Add(local, step).value);
         }
-        return value_or_raise(builtins::add_micros(time, interval.micros));
+        return checked_timestamp(value_or_raise(builtins::add_micros(time, interval.micros)));
     };
     duckdb::BinaryExecutor::Execute<std::int64_t, duckdb::interval_t, std::int64_t>(
         input.data[kTime], input.data[1 - kTime], result, input.size(), add);
@@ -88,6 +88,19 @@ void require_finite(ScalarFunction& function) {
     });
 }
 
+/// DuckDB's timestamps begin earlier than PostgreSQL's.
+void check_timestamp_results(ScalarFunction& function) {
+    function.SetFunctionCallback([run = function.GetFunctionCallback()](
+                                     DataChunk& input, ExpressionState& state, Vector& result) {
+        run(input, state, result);
+        duckdb::UnifiedVectorFormat cells;
+        result.ToUnifiedFormat(input.size(), cells);
+        for (std::size_t row = 0; row < input.size(); ++row)
+            if (const auto cell = cells.sel->get_index(row); cells.validity.RowIsValid(cell))
+                checked_timestamp(duckdb::UnifiedVectorFormat::GetData<std::int64_t>(cells)[cell]);
+    });
+}
+
 void correct_time_operators(ClientContext& context) {
     const LogicalType zoned = LogicalType::TIMESTAMP_TZ;
     const LogicalType local = LogicalType::TIMESTAMP;
@@ -101,6 +114,8 @@ void correct_time_operators(ClientContext& context) {
     replace("+", {zoned, interval}, add_zoned_interval<0, 1>);
     replace("+", {interval, zoned}, add_zoned_interval<1, 1>);
     replace("-", {zoned, interval}, add_zoned_interval<0, -1>);
+    for (const char* const name : {"+", "-"})
+        check_timestamp_results(exact_overload(context, name, {local, interval}));
     // The difference is elapsed time. ICU counts calendar days, which may have 23 or 25 hours.
     replace("-", {zoned, zoned},
             exact_overload(context, "-", {local, local}).GetFunctionCallback());

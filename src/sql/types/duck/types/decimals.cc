@@ -18,6 +18,7 @@
 #include "duck/types/jsonb_type.h"
 #include "duck/types/literals.h"
 #include "duck/types/numeric.h"
+#include "duck/types/postgres_casts.h"
 #include "duck/types/type_names.h"
 #include "duck/vectors.h"
 
@@ -164,7 +165,8 @@ bool cast_text_to_integer(Vector& source, Vector& result, idx_t count,
                                                     parameters.strict);
 }
 
-/// DuckDB reads a number that is too large as Infinity. TRY_CAST still does.
+/// DuckDB reads a number that is too large as Infinity, and one that is too small as 0. TRY_CAST
+/// still does.
 template <class Float>
 bool cast_text_to_float(Vector& source, Vector& result, idx_t count,
                         duckdb::CastParameters& parameters) {
@@ -176,10 +178,10 @@ bool cast_text_to_float(Vector& source, Vector& result, idx_t count,
     duckdb::UnifiedVectorFormat cells;
     result.ToUnifiedFormat(count, cells);
     for (idx_t row = 0; row < count; ++row) {
-        if (!std::isinf(
-                duckdb::UnifiedVectorFormat::GetData<Float>(cells)[cells.sel->get_index(row)]))
-            continue;
-        if (const auto text = texts.at(row); text && text->find_first_of("iI") == text->npos)
+        const Float number =
+            duckdb::UnifiedVectorFormat::GetData<Float>(cells)[cells.sel->get_index(row)];
+        if (const auto text = texts.at(row);
+            text && is_float_out_of_range(static_cast<double>(number), *text))
             raise(sqlstate::kNumericValueOutOfRange, '"' + std::string(*text) +
                                                          "\" is out of range for type " +
                                                          postgres_name(result.GetType()));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <duckdb/common/type_visitor.hpp>
 #include <duckdb/common/types/decimal.hpp>
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 
@@ -32,7 +33,25 @@ Value decimal_literal(const std::string& text, const duckdb::LogicalType& type) 
     return Value(std::move(number));
 }
 
+bool casts_relative_time(const duckdb::Expression& expression) {
+    if (expression.GetExpressionClass() != ExpressionClass::BOUND_CAST) return false;
+    const duckdb::Expression& operand = *expression.Cast<duckdb::BoundCastExpression>().child;
+    const auto is_time = [](const duckdb::LogicalType& type) { return type.IsTemporal(); };
+    return operand.GetExpressionClass() == ExpressionClass::BOUND_CONSTANT &&
+           operand.return_type == duckdb::LogicalType::VARCHAR &&
+           duckdb::TypeVisitor::Contains(expression.return_type, is_time) &&
+           pgtypes::is_relative_time(
+               operand.Cast<duckdb::BoundConstantExpression>().value.ToString());
+}
+
 void read_literal(duckdb::ClientContext& context, BoundPtr& expression) {
+    if (casts_relative_time(*expression)) {
+        // The stable function keeps the value out of cached plans.
+        BoundPtr& text = expression->Cast<duckdb::BoundCastExpression>().child;
+        BoundArguments arguments;
+        arguments.push_back(std::move(text));
+        text = bind_function(context, builtin_name("relative_time"), std::move(arguments));
+    }
     if (expression->GetExpressionClass() != ExpressionClass::BOUND_CAST) return;
     const auto& cast = expression->Cast<duckdb::BoundCastExpression>();
     if (cast.try_cast || cast.child->GetExpressionClass() != ExpressionClass::BOUND_CONSTANT)
@@ -81,6 +100,14 @@ Value literal_of(duckdb::ClientContext& context, const Value& text,
 void read_literals(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
     check_compared_labels(plan);
     for_each_expression(plan, [&](BoundPtr& expression) { read_literal(context, expression); });
+}
+
+void reject_relative_times(duckdb::LogicalOperator& plan) {
+    for_each_expression(plan, [](const BoundPtr& expression) {
+        if (casts_relative_time(*expression))
+            reject("'now', 'today', 'tomorrow' and 'yesterday' cannot be stored in a definition",
+                   "Use now() or current_date.");
+    });
 }
 
 void reject_long_numbers(const std::string& statement) {

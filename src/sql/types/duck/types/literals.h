@@ -23,6 +23,10 @@ duckdb::Value literal_of(duckdb::ClientContext& context, const duckdb::Value& te
 /// Applies `literal_of` to each string constant that a plan casts to another type.
 void read_literals(duckdb::ClientContext& context, duckdb::LogicalOperator& plan);
 
+/// Throws 0A000 if the plan reads a literal such as 'now' as a time. In stored SQL, PostgreSQL
+/// would replace it with the time of the definition.
+void reject_relative_times(duckdb::LogicalOperator& plan);
+
 /// Throws 22003 for a numeric literal with so many digits that DuckDB would read it as a DOUBLE.
 void reject_long_numbers(const std::string& statement);
 

@@ -61,26 +61,27 @@ bool is_time_type(const LogicalType& type) {
 /// Parses the strings of one chunk.
 class InputReader {
   public:
-    InputReader(duckdb::ClientContext& context, Vector& result)
+    InputReader(duckdb::ClientContext& context, Vector& result, bool is_try)
         : style_(is_time_type(result.GetType()) ? style_of(context) : pgtypes::Style()),
           zones_(context),
-          result_(result) {}
+          result_(result),
+          is_try_(is_try) {}
 
     Converted<std::int32_t> date(std::string_view text) {
         DLOG_TRY_ASSIGN(const pgtypes::Moment given, moment(text));
         if (!given.days) return kInvalidInput;
+        if (*given.days < pgtypes::kJulianEpochDays && !pgtypes::is_minus_infinity(*given.days))
+            return kInputOutOfRange;
         return *given.days;
     }
 
     Converted<std::int64_t> time(std::string_view text) {
-        DLOG_TRY_ASSIGN(const pgtypes::Moment given, moment(text));
-        if (!given.time_us) return kInvalidInput;
+        DLOG_TRY_ASSIGN(const pgtypes::Moment given, time_of_day(text));
         return *given.time_us;
     }
 
     Converted<duckdb::dtime_tz_t> zoned_time(std::string_view text) {
-        DLOG_TRY_ASSIGN(pgtypes::Moment given, moment(text));
-        if (!given.time_us || (given.zone.contains('/') && !given.days)) return kInvalidInput;
+        DLOG_TRY_ASSIGN(pgtypes::Moment given, time_of_day(text));
         if (const auto local_us = given.local_us(); !given.offset_s)
             given.offset_s = local_us ? pgtypes::offset_at_local(zone(given), *local_us)
                                       : zones_.current_offset_s(zone(given));
@@ -94,10 +95,12 @@ class InputReader {
         DLOG_TRY_ASSIGN(pgtypes::Moment given, moment(text));
         if (!given.days) return kInvalidInput;
         if (!given.local_us()) return kInputOutOfRange;
-        if (!kHasZone) return *given.local_us();
-        contract::TimeZone* const rules = given.offset_s ? nullptr : &zone(given);
+        contract::TimeZone* const rules = !kHasZone || given.offset_s ? nullptr : &zone(given);
         given.zone = {};
-        return *given.utc_us(rules);
+        const std::int64_t micros = kHasZone ? *given.utc_us(rules) : *given.local_us();
+        if (micros < pgtypes::kJulianEpochDays * pgtypes::kDayUs && is_finite_time(micros))
+            return kInputOutOfRange;
+        return micros;
     }
 
     Converted<duckdb::interval_t> interval(std::string_view text) {
@@ -132,11 +135,29 @@ class InputReader {
   private:
     /// Rejects an unknown zone even for types without one, because trailing junk parses as a zone
     /// name.
-    Converted<pgtypes::Moment> moment(std::string_view text) {
-        const auto given = pgtypes::parse_moment(text, style_.order);
+    Converted<pgtypes::Moment> moment(std::string_view text, bool is_time = false) {
+        auto given = pgtypes::parse_moment(text, style_.order, {.is_time = is_time});
+        // TRY_CAST also infers types and decodes stored text, which must not depend on the clock.
+        if (!given && !is_try_ && pgtypes::is_relative_time(text)) {
+            const pgtypes::Moment now = current_moment();
+            given = pgtypes::parse_moment(text, style_.order, {.is_time = is_time, .now = &now});
+        }
         if (given && !given->zone.empty() && zones_.find(given->zone) == nullptr)
             return kInvalidInput;
         return given;
+    }
+    /// The offset of a place depends on the date.
+    Converted<pgtypes::Moment> time_of_day(std::string_view text) {
+        DLOG_TRY_ASSIGN(const pgtypes::Moment given, moment(text, true));
+        const bool is_place = given.zone.contains('/') && !given.zone.starts_with("Etc/");
+        if (!given.time_us || (is_place && !given.days)) return kInvalidInput;
+        return given;
+    }
+    pgtypes::Moment current_moment() {
+        const std::int64_t local_us = to_local(zones_.session(), zones_.now_us());
+        return {.days = static_cast<std::int32_t>(local_us / pgtypes::kDayUs),
+                .time_us = builtins::time_of_day(local_us),
+                .offset_s = zones_.current_offset_s(zones_.session())};
     }
     contract::TimeZone& zone(const pgtypes::Moment& given) {
         return given.zone.empty() ? zones_.session() : zones_.named(given.zone);
@@ -145,23 +166,12 @@ class InputReader {
     pgtypes::Style style_;
     ZoneLookup zones_;
     Vector& result_;
+    const bool is_try_;
 };
-
-contract::Error input_error(TimeError fault, const LogicalType& type, std::string_view text) {
-    if (fault == TimeError::kRange)
-        return {.sqlstate = sqlstate::kDatetimeFieldOverflow,
-                .message = "date/time field value out of range: " + builtins::cited(text)};
-    const bool is_hex = type.id() == LogicalTypeId::BLOB && text.starts_with("\\x");
-    return {.sqlstate = is_time_type(type) ? sqlstate::kInvalidDatetimeFormat
-                        : is_hex           ? sqlstate::kInvalidParameterValue
-                                           : sqlstate::kInvalidTextRepresentation,
-            .message = "invalid input syntax for type " + postgres_name(type) + ": " +
-                       builtins::cited(text)};
-}
 
 template <auto kRead>
 bool cast_input(Vector& source, Vector& result, idx_t count, duckdb::CastParameters& parameters) {
-    InputReader reader(context_of_cast(parameters), result);
+    InputReader reader(context_of_cast(parameters), result, parameters.error_message != nullptr);
     using T = typename decltype((reader.*kRead)({}))::value_type;
     bool is_valid = true;
     duckdb::UnaryExecutor::ExecuteWithNulls<duckdb::string_t, T>(
@@ -218,6 +228,22 @@ bool cast_to_local_time(Vector& source, Vector& result, idx_t count,
     return true;
 }
 
+bool cast_time_to_interval(Vector& source, Vector& result, idx_t count,
+                           duckdb::CastParameters& /*parameters*/) {
+    duckdb::UnaryExecutor::Execute<std::int64_t, duckdb::interval_t>(
+        source, result, count,
+        [](std::int64_t micros) { return duckdb::interval_t{0, 0, micros}; });
+    return true;
+}
+
+bool cast_interval_to_time(Vector& source, Vector& result, idx_t count,
+                           duckdb::CastParameters& /*parameters*/) {
+    duckdb::UnaryExecutor::Execute<duckdb::interval_t, std::int64_t>(
+        source, result, count,
+        [](duckdb::interval_t given) { return builtins::time_of_day(given.micros); });
+    return true;
+}
+
 struct SessionCast {
     LogicalTypeId target;
     duckdb::cast_function_t run;
@@ -238,6 +264,8 @@ constexpr SessionCast kSessionCasts[] = {
     {LogicalTypeId::BLOB, cast_bytes},
     {LogicalTypeId::TIME_TZ, cast_to_zoned_time, LogicalTypeId::TIME},
     {LogicalTypeId::TIME, cast_to_local_time, LogicalTypeId::TIMESTAMP_TZ},
+    {LogicalTypeId::INTERVAL, cast_time_to_interval, LogicalTypeId::TIME},
+    {LogicalTypeId::TIME, cast_interval_to_time, LogicalTypeId::INTERVAL},
 };
 
 duckdb::cast_function_t find_session_cast(LogicalTypeId source, LogicalTypeId target) {
@@ -272,6 +300,18 @@ void check_json_operand(duckdb::ClientContext& context, duckdb::BoundCastExpress
 }
 
 }  // namespace
+
+contract::Error input_error(TimeError fault, const LogicalType& type, std::string_view text) {
+    if (fault == TimeError::kRange)
+        return {.sqlstate = sqlstate::kDatetimeFieldOverflow,
+                .message = "date/time field value out of range: " + builtins::cited(text)};
+    const bool is_hex = type.id() == LogicalTypeId::BLOB && text.starts_with("\\x");
+    return {.sqlstate = is_time_type(type) ? sqlstate::kInvalidDatetimeFormat
+                        : is_hex           ? sqlstate::kInvalidParameterValue
+                                           : sqlstate::kInvalidTextRepresentation,
+            .message = "invalid input syntax for type " + postgres_name(type) + ": " +
+                       builtins::cited(text)};
+}
 
 void add_postgres_casts(duckdb::DatabaseInstance& database) {
     for (const SessionCast& cast : kSessionCasts)

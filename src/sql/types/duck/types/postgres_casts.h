@@ -4,7 +4,9 @@
 
 #include <string_view>
 
+#include "contract/error.h"
 #include "duck/duckdb.h"
+#include "pgtypes/time_input.h"
 
 namespace dlog::duck {
 
@@ -14,6 +16,10 @@ void add_postgres_casts(duckdb::DatabaseInstance& database);
 
 /// Whether `add_postgres_casts` replaces the cast from text to this type.
 bool has_postgres_input(const duckdb::LogicalType& type);
+
+/// Returns the error for text that is not a valid value of the type.
+contract::Error input_error(pgtypes::TimeError fault, const duckdb::LogicalType& type,
+                            std::string_view text);
 
 /// Whether `number`, which DuckDB has cast from `text`, overflowed to Infinity or underflowed to 0.
 bool is_float_out_of_range(double number, std::string_view text);

@@ -3,7 +3,7 @@
 #include "duck/memory_limit.h"
 #include "duck/types/numeric.h"
 #include "duck/types/time_zones.h"
-#include "duck/types/vector_type.h"
+#include "duck/types/type_names.h"
 #include "pgtypes/arrays.h"
 #include "pgtypes/binary.h"
 #include "pgtypes/calendar.h"
@@ -19,7 +19,7 @@ using duckdb::LogicalTypeId;
 std::string array_text(duckdb::ClientContext& context, const duckdb::Value& list,
                        decltype(&postgres_text) element_text) {
     const duckdb::LogicalType* element_type = &list.type();
-    while (element_type->id() == LogicalTypeId::LIST)
+    while (is_array_type(*element_type))
         element_type = &duckdb::ListType::GetChildType(*element_type);
     const char delimiter = element_type->GetAlias() == "BOX" ? ';' : ',';
     std::string text = "{";
@@ -27,7 +27,7 @@ std::string array_text(duckdb::ClientContext& context, const duckdb::Value& list
         if (text.size() > 1) text += delimiter;
         if (element.IsNull()) {
             text += "NULL";
-        } else if (element.type().id() == LogicalTypeId::LIST && !is_vector(element.type())) {
+        } else if (is_array_type(element.type())) {
             text += array_text(context, element, element_text);
         } else {
             pgtypes::append_array_element(text, element_text(context, element), delimiter);
@@ -42,7 +42,7 @@ std::string postgres_text(duckdb::ClientContext& context, const duckdb::Value& v
     char text[pgtypes::kPrintedBytesMax];
     switch (value.type().id()) {
         case LogicalTypeId::LIST:
-            if (!is_vector(value.type())) return array_text(context, value, postgres_text);
+            if (is_array_type(value.type())) return array_text(context, value, postgres_text);
             return value.CastAs(context, duckdb::LogicalType::VARCHAR).ToString();
         case LogicalTypeId::INTERVAL: {
             const auto interval = value.GetValue<duckdb::interval_t>();
@@ -82,8 +82,7 @@ std::string postgres_text(duckdb::ClientContext& context, const duckdb::Value& v
 }
 
 std::string composite_text(duckdb::ClientContext& context, const duckdb::Value& value) {
-    if (value.type().id() == LogicalTypeId::LIST && !is_vector(value.type()))
-        return array_text(context, value, composite_text);
+    if (is_array_type(value.type())) return array_text(context, value, composite_text);
     if (value.type().id() != LogicalTypeId::STRUCT) return postgres_text(context, value);
     std::string text;
     for (const duckdb::Value& field : duckdb::StructValue::GetChildren(value)) {

@@ -117,6 +117,18 @@ class MoscowStandardTime final : public contract::TimeZone {
     const std::string name_ = "MSK";
 };
 
+/// An abbreviation whose offset has changed over the years, such as VET.
+class AbbreviatedZone final : public contract::TimeZone {
+  public:
+    AbbreviatedZone(std::string_view name, ZonePtr rules) : name_(name), rules_(std::move(rules)) {}
+    const std::string& name() const override { return name_; }
+    std::int32_t offset_s(std::int64_t utc_us) override { return rules_->offset_s(utc_us); }
+
+  private:
+    const std::string name_;
+    const ZonePtr rules_;
+};
+
 ZonePtr load_zone(ClientContext& context, const std::string& name) {
     if (name == "UTC" || name == "Etc/UTC") return std::make_shared<pgtypes::FixedZone>(name, 0);
     // The session's own connection may be running a statement.
@@ -164,7 +176,9 @@ ZonePtr find_any_zone(ClientContext& context, std::string_view name) {
         return std::make_shared<pgtypes::FixedZone>(std::string(name), *offset_s);
     if (equal_ignoring_case(name, "MSK")) return std::make_shared<MoscowStandardTime>();
     const pgtypes::Abbreviation* const abbreviation = pgtypes::find_abbreviation(name);
-    return find_iana_zone(context, abbreviation == nullptr ? name : abbreviation->zone);
+    if (abbreviation == nullptr) return find_iana_zone(context, name);
+    const ZonePtr rules = find_iana_zone(context, abbreviation->zone);
+    return rules ? std::make_shared<AbbreviatedZone>(name, rules) : nullptr;
 }
 
 class SessionZones final : public contract::TimeZones {
@@ -216,11 +230,20 @@ contract::TimeZone& ZoneLookup::named(std::string_view name) {
           "pg_timezone_names and pg_timezone_abbrevs list the known ones.");
 }
 
+std::int64_t ZoneLookup::now_us() const {
+    return context_.transaction.HasActiveTransaction()
+               ? duckdb::MetaTransaction::Get(context_).start_timestamp.value
+               : duckdb::Timestamp::GetCurrentTimestamp().value;
+}
+
 std::int32_t ZoneLookup::current_offset_s(contract::TimeZone& zone) const {
-    const duckdb::timestamp_t now = context_.transaction.HasActiveTransaction()
-                                        ? duckdb::MetaTransaction::Get(context_).start_timestamp
-                                        : duckdb::Timestamp::GetCurrentTimestamp();
-    return zone.offset_s(now.value);
+    return zone.offset_s(now_us());
+}
+
+std::int64_t checked_timestamp(std::int64_t micros) {
+    if (micros < pgtypes::kJulianEpochDays * pgtypes::kDayUs && is_finite_time(micros))
+        raise(sqlstate::kDatetimeFieldOverflow, "timestamp out of range");
+    return micros;
 }
 
 std::int64_t to_local(contract::TimeZone& zone, std::int64_t utc_us) {

@@ -27,6 +27,8 @@ class ZoneLookup {
     contract::TimeZone* find(std::string_view name);
     /// Like `find`, but throws 22023 for an unknown name.
     contract::TimeZone& named(std::string_view name);
+    /// Returns the start of the transaction.
+    std::int64_t now_us() const;
     /// Returns the offset for a time without a date, which is the offset at transaction start.
     std::int32_t current_offset_s(contract::TimeZone& zone) const;
 
@@ -40,6 +42,9 @@ class ZoneLookup {
 inline bool is_finite_time(std::int64_t micros) {
     return duckdb::Timestamp::IsFinite(duckdb::timestamp_t(micros));
 }
+
+/// Returns its argument. Throws 22008 if it is before PostgreSQL's earliest timestamp.
+std::int64_t checked_timestamp(std::int64_t micros);
 
 /// Convert microseconds since 1970. Infinities are unchanged, and overflow throws 22008.
 std::int64_t to_local(contract::TimeZone& zone, std::int64_t utc_us);

@@ -4,6 +4,7 @@
 
 #include "base/ascii.h"
 #include "duck/types/enum_type.h"
+#include "duck/types/vector_type.h"
 #include "pgcatalog/object_names.h"
 
 namespace dlog::duck {
@@ -31,6 +32,10 @@ bool is_output_as_text(const LogicalType& type) {
     return std::ranges::count(pgcatalog::kObjectTypes, name) +
                std::ranges::count(kVectorTypes, name) >
            0;
+}
+
+bool is_array_type(const LogicalType& type) {
+    return type.id() == LogicalTypeId::LIST && !type.HasAlias() && !is_vector(type);
 }
 
 const LogicalType& element_type_of(const LogicalType& list) {

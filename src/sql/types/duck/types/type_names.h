@@ -42,6 +42,9 @@ std::string postgres_name(const duckdb::LogicalType& type);
 /// Returns whether this system catalog type is sent to clients as its cast to VARCHAR.
 bool is_output_as_text(const duckdb::LogicalType& type);
 
+/// Whether the type is an array. Other lists, such as `vector` and `int2vector`, are single values.
+bool is_array_type(const duckdb::LogicalType& type);
+
 /// `list` is a LIST or an ARRAY.
 const duckdb::LogicalType& element_type_of(const duckdb::LogicalType& list);
 

@@ -5,11 +5,13 @@
 #include <system_error>
 
 #include <duckdb/common/type_visitor.hpp>
+#include <duckdb/planner/expression/bound_function_expression.hpp>
 
 #include "base/ascii.h"
 #include "base/parse_number.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/plan_expressions.h"
 #include "duck/types/decimals.h"
 #include "duck/types/enum_type.h"
 #include "duck/types/json_values.h"
@@ -120,15 +122,22 @@ Shape shape_of(const LogicalType& type) {
 
 /// Returns the element type if the type is output as an array, else null. Other lists become JSON.
 const LogicalType* shown_element_type(const LogicalType& type, DeepLists deep_lists) {
-    if (is_output_as_text(type)) return nullptr;
     const LogicalType* element = &type;
     std::size_t depth = 0;
-    for (; element->id() == LogicalTypeId::LIST && !is_vector(*element); ++depth)
-        element = &duckdb::ListType::GetChildType(*element);
+    for (; is_array_type(*element); ++depth) element = &duckdb::ListType::GetChildType(*element);
     if (depth == 0 || depth > pgtypes::kDimensionsMax) return nullptr;
-    if (element->IsNested() && !is_vector(*element)) return nullptr;
+    if (element->IsNested() && shape_of(*element).type == Type::kJson) return nullptr;
     const bool is_deep = depth > 1 || shape_of(*element).type == Type::kJson;
     return is_deep && deep_lists == DeepLists::kJson ? nullptr : element;
+}
+
+LogicalType with_records(const LogicalType& type, const std::vector<LogicalType>& rows) {
+    if (is_array_type(type) || (type.id() == LogicalTypeId::ARRAY && !type.HasAlias()))
+        return LogicalType::LIST(with_records(element_type_of(type), rows));
+    if (!std::ranges::contains(rows, type)) return type;
+    auto fields = duckdb::StructType::GetChildTypes(type);
+    for (auto& field : fields) field.first.clear();
+    return LogicalType::STRUCT(std::move(fields));
 }
 
 bool is_json_list(const LogicalType& type) {
@@ -272,6 +281,21 @@ contract::Column column_of(const std::string& name, const LogicalType& type, Dee
     const LogicalType* const element = shown_element_type(type, deep_lists);
     const LogicalType& shown = element != nullptr ? *element : type;
     return {name, shape_of(shown).type, element != nullptr, oid_of(shown)};
+}
+
+duckdb::vector<LogicalType> types_for_postgres(duckdb::vector<LogicalType> types,
+                                               duckdb::LogicalOperator* plan) {
+    if (plan == nullptr || std::ranges::none_of(types, &LogicalType::IsNested)) return types;
+    std::vector<LogicalType> rows;
+    for_each_expression(*plan, [&](const BoundPtr& part) {
+        if (part->GetExpressionClass() != duckdb::ExpressionClass::BOUND_FUNCTION) return;
+        const std::string& name = part->Cast<duckdb::BoundFunctionExpression>().function.name;
+        if (whole_row_columns(*part) != nullptr) rows.push_back(part->return_type);
+        if (name.starts_with(builtin_name("json")) && name.contains("_each"))
+            rows.push_back(element_type_of(part->return_type));
+    });
+    for (LogicalType& type : types) type = with_records(type, rows);
+    return types;
 }
 
 duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<std::string>& text,

@@ -21,6 +21,12 @@ enum class DeepLists : std::uint8_t { kJson, kArrays };
 contract::Column column_of(const std::string& name, const duckdb::LogicalType& type,
                            DeepLists deep_lists = DeepLists::kJson);
 
+/// Returns the types of the plan's outputs as PostgreSQL clients get them. A whole-row reference
+/// and a pair of `json_each()` become unnamed rows, which are sent as records. Any other STRUCT is
+/// a document, and is sent as JSON. An array of fixed size becomes an array of any size.
+duckdb::vector<duckdb::LogicalType> types_for_postgres(duckdb::vector<duckdb::LogicalType> types,
+                                                       duckdb::LogicalOperator* plan);
+
 /// Parses a parameter value in PostgreSQL's text format.
 duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<std::string>& text,
                            const duckdb::LogicalType& type);
