@@ -229,11 +229,16 @@ Done add_identity(Database& database, Table& table, contract::Field& field,
     return {};
 }
 
-schema::Constraint* find_identity(Table& table, const std::string& column) {
-    const auto found = std::ranges::find_if(table.constraints, [&](const schema::Constraint& line) {
+const schema::Constraint* find_identity(const std::vector<schema::Constraint>& constraints,
+                                        const std::string& column) {
+    const auto found = std::ranges::find_if(constraints, [&](const schema::Constraint& line) {
         return line.kind == schema::ConstraintKind::kIdentity && line.columns.at(0) == column;
     });
-    return found == table.constraints.end() ? nullptr : &*found;
+    return found == constraints.end() ? nullptr : &*found;
+}
+
+schema::Constraint* find_identity(Table& table, const std::string& column) {
+    return const_cast<schema::Constraint*>(find_identity(table.constraints, column));
 }
 
 }  // namespace dlog::ddl

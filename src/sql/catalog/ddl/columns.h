@@ -35,6 +35,8 @@ struct ColumnDefinition {
                                 const parser::Identity& identity);
 /// Null if the column is no identity column.
 [[nodiscard]] schema::Constraint* find_identity(Table& table, const std::string& column);
+[[nodiscard]] const schema::Constraint* find_identity(
+    const std::vector<schema::Constraint>& constraints, const std::string& column);
 
 /// Removes the column from the definition. Its id and its member stay reserved.
 void remove_column(Table& table, const std::string& name);

@@ -163,8 +163,13 @@ Done create_temporary_table(Database& database, const parser::CreateTable& state
                           "Add EXCLUDING INDEXES, and create the index afterward.");
     }
     DLOG_TRY(database.ask("CREATE TEMP TABLE " + quoted(table.name) + " (" + elements + ')'));
-    for (const ColumnDefinition& column : definition.columns)
+    for (const ColumnDefinition& column : definition.columns) {
         DLOG_TRY(database.set_temporary_type(table.name, column.field.name, column.field.type));
+        const auto sequence = schema::sequence_in(column.field.default_value);
+        if (column.identity && sequence)
+            DLOG_TRY(
+                database.set_temporary_identity(table.name, *sequence, column.identity->is_always));
+    }
     if (statement.drops_at_commit) database.drop_at_commit(table.name);
     return {};
 }

@@ -130,6 +130,10 @@ class Database {
     [[nodiscard]] virtual Done set_temporary_type(const std::string& table,
                                                   const std::string& column,
                                                   const std::string& type) = 0;
+    /// Makes the column whose default reads `sequence` an identity column of the new table.
+    [[nodiscard]] virtual Done set_temporary_identity(const std::string& table,
+                                                      const std::string& sequence,
+                                                      bool is_always) = 0;
     virtual void drop_at_commit(const std::string& temporary_table) = 0;
     [[nodiscard]] virtual Result<std::vector<SequenceUse>> temporary_sequence_uses() = 0;
     /// Null if the session has none of this name.

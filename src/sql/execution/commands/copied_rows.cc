@@ -284,13 +284,16 @@ class CopiedRowsStatement final : public contract::Statement {
 
 /// Returns the list of the table's columns that are not generated. Empty if none is generated.
 std::string ungenerated_columns(ClientContext& context, const parser::CopiedRows& rows) {
-    const auto topic =
-        find_generating_table(context, rows.table.contains('.') ? "public" : "", rows.name);
     std::string list;
-    for (std::size_t i = 0; topic && i < topic->fields.size(); ++i)
-        if (!topic->fields[i].is_generated())
-            list += (list.empty() ? "" : ", ") + ddl::quoted(topic->fields[i].name);
-    return list;
+    bool has_generated = false;
+    for (const TargetColumn& column :
+         target_columns(context, rows.table.contains('.') ? "public" : "", rows.name)) {
+        if (column.kind == TargetColumn::Kind::kGenerated)
+            has_generated = true;
+        else
+            list += (list.empty() ? "" : ", ") + ddl::quoted(column.name);
+    }
+    return has_generated ? list : "";
 }
 
 }  // namespace

@@ -22,6 +22,7 @@
 #include "session/conflict_retries.h"
 #include "session/constraint_checks.h"
 #include "session/constraint_keys.h"
+#include "session/generated_targets.h"
 #include "session/known_relations.h"
 #include "session/row_ids.h"
 #include "session/sequences.h"
@@ -271,6 +272,11 @@ class SessionDatabase : public ddl::Database {
     Done set_temporary_type(const std::string& table, const std::string& column,
                             const std::string& type) override {
         return in_transaction([&] { temporary_table(table).tags[column] = type; });
+    }
+    Done set_temporary_identity(const std::string& table, const std::string& sequence,
+                                bool is_always) override {
+        return in_transaction(
+            [&] { tag_temporary_identity(temporary_table(table), sequence, is_always); });
     }
     void drop_at_commit(const std::string& temporary_table) override {
         session_.block().join(std::make_shared<DroppedAtCommit>(temporary_table));

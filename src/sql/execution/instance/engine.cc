@@ -56,6 +56,7 @@
 #include "search/searchstore/segment_maintainer.h"
 #include "search/text_functions.h"
 #include "session/client_functions.h"
+#include "session/conflict_subqueries.h"
 #include "session/sequences.h"
 #include "session/session.h"
 #include "session/streamsession/record_guards.h"
@@ -297,6 +298,7 @@ class DuckEngine : public contract::Engine {
         add_text_functions(database);
         add_changes_function(database);
         add_view_function(database);
+        add_conflict_subquery_function(database);
         add_sql_functions(database);
         add_rows_function(database);
         add_index_scan_function(database);

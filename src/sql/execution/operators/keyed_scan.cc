@@ -27,6 +27,7 @@
 #include "operators/index_scan.h"
 #include "operators/join_conditions.h"
 #include "operators/outer_joins.h"
+#include "operators/plan_checks.h"
 #include "operators/plan_corrections.h"
 #include "operators/plan_privileges.h"
 #include "operators/row_locks.h"
@@ -389,7 +390,9 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     const auto session = SessionState::of(input.context);
     if (!session) return;  // a row store's internal connection
     check_plan(input, statement);
-    if (!statement.plan || session->is_describing) return;
+    if (!statement.plan) return;
+    check_postgres_rules(*statement.plan);
+    if (session->is_describing) return;
     // Otherwise EXECUTE would start reading the row stores' databases before they have the new
     // records.
     input.binder.SetAlwaysRequireRebind();

@@ -121,14 +121,35 @@ void limit_frame_offsets(duckdb::ClientContext& context, duckdb::BoundWindowExpr
     limit(call.end, call.end_expr);
 }
 
+bool is_range_offset(duckdb::WindowBoundary bound) {
+    return bound == duckdb::WindowBoundary::EXPR_PRECEDING_RANGE ||
+           bound == duckdb::WindowBoundary::EXPR_FOLLOWING_RANGE;
+}
+
+/// DuckDB computes a bound of a RANGE frame as the key plus or minus the offset. An integer bound
+/// gets a wider type, because it may be beyond the range of the key's type.
+void widen_range_bounds(duckdb::ClientContext& context, duckdb::BoundWindowExpression& call) {
+    if (!is_range_offset(call.start) && !is_range_offset(call.end)) return;
+    BoundPtr& key = call.orders.at(0).expression;
+    if (!key->return_type.IsIntegral()) return;
+    const bool is_narrow = duckdb::GetTypeIdSize(key->return_type.InternalType()) < 8;
+    const duckdb::LogicalType wide = is_narrow ? LogicalTypeId::BIGINT : LogicalTypeId::HUGEINT;
+    cast_argument(key, wide);
+    for (BoundPtr* const bound : {&call.start_expr, &call.end_expr}) {
+        if (!*bound) continue;
+        for (const char* const sign : {"+", "-"})
+            if (BoundArguments* const operands = call_arguments(**bound, sign)) {
+                for (BoundPtr& operand : *operands) cast_argument(operand, wide);
+                *bound = bind_function(context, sign, std::move(*operands));
+            }
+        cast_argument(*bound, wide);
+    }
+}
+
 /// With an offset, DuckDB finds the bounds of a RANGE frame by a binary search that compares
 /// intervals in another order than its sort. PostgreSQL orders them by their length.
 void order_range_by_length(duckdb::ClientContext& context, duckdb::BoundWindowExpression& call) {
-    using enum duckdb::WindowBoundary;
-    const auto has_offset = [](duckdb::WindowBoundary bound) {
-        return bound == EXPR_PRECEDING_RANGE || bound == EXPR_FOLLOWING_RANGE;
-    };
-    if (!has_offset(call.start) && !has_offset(call.end)) return;
+    if (!is_range_offset(call.start) && !is_range_offset(call.end)) return;
     for (BoundPtr* const value :
          {&call.orders.at(0).expression, &call.start_expr, &call.end_expr}) {
         if (!*value || (*value)->return_type.id() != LogicalTypeId::INTERVAL) continue;
@@ -200,6 +221,7 @@ void correct_expressions(duckdb::Binder& binder, duckdb::LogicalOperator& plan) 
         if (part->GetExpressionClass() == ExpressionClass::BOUND_AGGREGATE)
             sort_distinct_input(binder.context, part->Cast<duckdb::BoundAggregateExpression>());
         if (part->GetExpressionClass() == ExpressionClass::BOUND_WINDOW) {
+            widen_range_bounds(binder.context, part->Cast<duckdb::BoundWindowExpression>());
             order_range_by_length(binder.context, part->Cast<duckdb::BoundWindowExpression>());
             limit_frame_offsets(binder.context, part->Cast<duckdb::BoundWindowExpression>());
         }

@@ -1,6 +1,5 @@
 #include "session/conflict_constraint.h"
 
-#include <duckdb/parser/statement/explain_statement.hpp>
 #include <duckdb/parser/statement/insert_statement.hpp>
 
 #include "base/ascii.h"
@@ -9,6 +8,7 @@
 #include "ddl/table.h"
 #include "duck/errors.h"
 #include "operators/keyed_scan.h"
+#include "session/row_ids.h"
 #include "statements/parser/placeholders.h"
 #include "tables/table.h"
 
@@ -31,11 +31,9 @@ std::vector<std::string> arbiter_columns(ddl::Table table, const std::string& na
 }  // namespace
 
 void resolve_conflict_constraint(duckdb::ClientContext& context, duckdb::SQLStatement& statement) {
-    if (statement.type == duckdb::StatementType::EXPLAIN_STATEMENT)
-        return resolve_conflict_constraint(context,
-                                           *statement.Cast<duckdb::ExplainStatement>().stmt);
-    if (statement.type != duckdb::StatementType::INSERT_STATEMENT) return;
-    auto& insert = statement.Cast<duckdb::InsertStatement>();
+    duckdb::SQLStatement& write = innermost_statement(statement);
+    if (write.type != duckdb::StatementType::INSERT_STATEMENT) return;
+    auto& insert = write.Cast<duckdb::InsertStatement>();
     if (!insert.on_conflict_info) return;
     auto& columns = insert.on_conflict_info->indexed_columns;
     if (columns.size() != 2 || columns[1] != parser::kConstraintPlaceholder) return;

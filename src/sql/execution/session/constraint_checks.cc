@@ -24,7 +24,6 @@
 #include "session/conflict_retries.h"
 #include "session/conflict_table.h"
 #include "session/constraint_keys.h"
-#include "session/generated_targets.h"
 #include "session/row_ids.h"
 #include "session/session.h"
 #include "session/transaction_block.h"
@@ -497,7 +496,6 @@ void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
     if (target.empty() || checking_of(context) == Checking::kWaived) return write();
     if (HeldWrites* const held = HeldWrites::of(context)) {
         write();
-        check_generated_targets(context, statement);
         while (auto rows = take_written(context))
             held->hold([&context, rows] { add_written(context, *rows); });
         return;
@@ -519,8 +517,6 @@ void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
     run_in_block(session, StatementKind::kQuery, [&] {
         const CheckingScope scope(context, std::max(checking_of(context), Checking::kAfterward));
         write();
-        // A write without a plan has not checked this since it was prepared.
-        check_generated_targets(context, statement);
         check_written_rows(
             session, take_written(context),
             conflict_clause_of(context, statement).action != duckdb::OnConflictAction::THROW);

@@ -14,8 +14,8 @@ namespace dlog::duck {
 class DuckSession;
 
 /// Calls `write`, which must run the statement to completion, then runs the referential actions and
-/// checks of the affected constraints. Throws on a violation. While
-/// writes are held, it leaves that to an enclosing `write_rows_checked`.
+/// checks of the affected constraints. Throws on a violation. While writes are held, it leaves that
+/// to an enclosing `write_rows_checked`.
 void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
                    const std::function<void()>& write);
 

@@ -1,23 +1,27 @@
-/// Finds the target of a write if it has generated or identity columns.
+/// Finds the generated and identity columns of a write's target, and checks their assignments.
 #pragma once
 
 #include <string>
 
-#include "contract/topic.h"
 #include "duck/duckdb.h"
+#include "translate/generation/assignments.h"
 
 namespace dlog::duck {
 
-/// Returns null unless the name refers to a topic with a generated column.
-contract::TopicPtr find_generating_table(duckdb::ClientContext& context, const std::string& schema,
-                                         const std::string& name);
+/// Returns the columns of the topic or temporary table that the name refers to.
+[[nodiscard]] TargetColumns target_columns(duckdb::ClientContext& context,
+                                           const std::string& schema, const std::string& name);
+
+/// Records that the column of a temporary table whose default reads `sequence` is an identity.
+void tag_temporary_identity(duckdb::TableCatalogEntry& table, const std::string& sequence,
+                            bool is_always);
+
+/// Calls `apply_overriding` for the write, which may be within EXPLAIN or PREPARE.
+void resolve_overriding(duckdb::ClientContext& context, duckdb::SQLStatement& statement);
 
 /// Throws 428C9 if the statement, or the one that it executes, assigns a value to a generated
 /// column or a GENERATED ALWAYS identity. Call it for each execution, since the table may have
 /// changed after it was prepared.
-void check_generated_targets(duckdb::ClientContext& context, const duckdb::SQLStatement& statement);
-/// Like `check_generated_targets`, before the statement is bound. It skips the identity columns of
-/// an INSERT from a query without a column list.
-void check_unbound_targets(duckdb::ClientContext& context, const duckdb::SQLStatement& statement);
+void check_generated_targets(duckdb::ClientContext& context, duckdb::SQLStatement& statement);
 
 }  // namespace dlog::duck

@@ -6,7 +6,9 @@
 
 #include <duckdb/parser/expression/comparison_expression.hpp>
 #include <duckdb/parser/statement/delete_statement.hpp>
+#include <duckdb/parser/statement/explain_statement.hpp>
 #include <duckdb/parser/statement/merge_into_statement.hpp>
+#include <duckdb/parser/statement/prepare_statement.hpp>
 #include <duckdb/parser/statement/update_statement.hpp>
 #include <duckdb/parser/tableref/basetableref.hpp>
 
@@ -59,6 +61,14 @@ bool has_matching_key(LogTransaction& transaction, const contract::TopicPtr& tab
 }
 
 }  // namespace
+
+duckdb::SQLStatement& innermost_statement(duckdb::SQLStatement& statement) {
+    if (statement.type == duckdb::StatementType::EXPLAIN_STATEMENT)
+        return innermost_statement(*statement.Cast<duckdb::ExplainStatement>().stmt);
+    if (statement.type == duckdb::StatementType::PREPARE_STATEMENT)
+        return innermost_statement(*statement.Cast<duckdb::PrepareStatement>().statement);
+    return statement;
+}
 
 WriteTarget write_target_of(const duckdb::SQLStatement& statement) {
     const auto named = [](const duckdb::TableRef& ref) -> WriteTarget {

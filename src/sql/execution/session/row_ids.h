@@ -20,6 +20,8 @@ struct WriteTarget {
     std::string table = {};
 };
 [[nodiscard]] WriteTarget write_target_of(const duckdb::SQLStatement& statement);
+/// Returns the statement within EXPLAIN or PREPARE, or else the statement itself.
+[[nodiscard]] duckdb::SQLStatement& innermost_statement(duckdb::SQLStatement& statement);
 
 /// Returns the statement's target if it has no key yet, may get row ids, and needs them. A plain
 /// INSERT needs none. An unconditional DELETE needs none if `may_truncate`.

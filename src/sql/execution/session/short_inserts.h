@@ -1,5 +1,5 @@
-/// An INSERT without a column list may have fewer values than its table has columns. As in
-/// PostgreSQL, the remaining columns get their defaults.
+/// An INSERT without a column list, also in MERGE, may have fewer values than its table has
+/// columns. As in PostgreSQL, the remaining columns get their defaults.
 #pragma once
 
 #include "duck/duckdb.h"

@@ -20,6 +20,7 @@
 #include "operators/upserts.h"
 #include "session/conflict_constraint.h"
 #include "session/conflict_retries.h"
+#include "session/conflict_subqueries.h"
 #include "session/constraint_checks.h"
 #include "session/correlated_limits.h"
 #include "session/declared_types.h"
@@ -265,7 +266,7 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
     }
     statement->parsed_ = std::move(parser.statements[0]);
     resolve_conflict_constraint(context, *statement->parsed_);
-    check_unbound_targets(context, *statement->parsed_);
+    resolve_overriding(context, *statement->parsed_);
     statement->has_locking_clause_ =
         read_row_locks(context, *statement->parsed_, statement->unlocked_tables_);
     if (!is_transaction && statement->describe_lookup()) return statement;
@@ -329,7 +330,7 @@ void DuckStatement::plan() {
 void DuckStatement::describe() {
     duckdb::Planner planner(session_.context());
     try {
-        planner.CreatePlan(parsed_->Copy());
+        planner.CreatePlan(hide_conflict_subqueries(parsed_->Copy()));
     } catch (const std::exception& thrown) {
         auto other = without_parameter_limits(*parsed_, thrown);
         if (!other) throw;
@@ -361,7 +362,7 @@ void DuckStatement::describe_valued(duckdb::Value (*value_of)(const duckdb::Logi
     for (const auto& [name, number] : parsed_->named_param_map)
         planner.parameter_data.emplace(
             name, duckdb::BoundParameterData(value_of(parameter_types_.at(number - 1))));
-    planner.CreatePlan(parsed_->Copy());
+    planner.CreatePlan(hide_conflict_subqueries(parsed_->Copy()));
     describe_columns(planner);
 }
 
@@ -384,7 +385,7 @@ bool DuckStatement::describe_typed(const std::set<std::string>& texts) {
     const auto names = infer_parameter_types(*typed, texts);
     duckdb::Planner planner(session_.context());
     try {
-        planner.CreatePlan(std::move(typed));
+        planner.CreatePlan(hide_conflict_subqueries(std::move(typed)));
     } catch (const std::exception&) {
         return false;  // For example DATE + $1: two dates cannot be added.
     }
@@ -497,7 +498,10 @@ void DuckStatement::repeat(const std::function<std::optional<duckdb::ErrorData>(
     state.has_plain_names = has_plain_names_;
     state.is_describing = false;
     state.on_conflict = conflict_clause_of(session_.context(), *parsed_);
-    run_until_done(session_, once);
+    run_until_done(session_, [&] {
+        check_generated_targets(session_.context(), *parsed_);
+        return once();
+    });
 }
 
 std::unique_ptr<contract::Rows> DuckStatement::start(
@@ -633,11 +637,11 @@ duckdb::unique_ptr<duckdb::QueryResult> DuckStatement::execute(
     duckdb::unique_ptr<duckdb::QueryResult> result;
     repeat([&]() -> std::optional<duckdb::ErrorData> {
         result.reset();
-        check_generated_targets(session_.context(), *parsed_);
         auto statement = with_text_parameters(*parsed_, parameters);
         if (!statement) statement = parsed_->Copy();
         keep_digits(*statement, decimals);
-        auto pending = session_.context().PendingQuery(std::move(statement), named, options);
+        auto pending = session_.context().PendingQuery(
+            hide_conflict_subqueries(std::move(statement)), named, options);
         if (pending->HasError()) return pending->GetErrorObject();
         if (only_as_described && !is_as_described(*pending)) return std::nullopt;
         result = result_of(*pending);

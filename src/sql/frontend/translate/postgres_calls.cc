@@ -436,14 +436,9 @@ void replace_star_by_row(ParsedPtr& operand) {
 
 /// In `row_to_json(t.*)`, the star is the whole row. DuckDB would generate one call per column.
 void take_whole_rows(FunctionExpression& call, std::string_view text) {
-    // The parser drops a star that is the only argument, as it does for count(*).
-    if (call.children.empty()) {
-        SqlReader reader(text.substr(std::min(location_of(call), text.size())));
-        const bool is_call = reader.take_name() && reader.take_sign('(');
-        const auto table = is_call ? reader.take_name() : std::nullopt;
-        if (table && reader.take_sign('.') && reader.take_sign('*'))
+    if (call.children.empty())
+        if (const auto table = parser::starred_table_at(text, location_of(call)))
             call.children.push_back(duckdb::make_uniq<duckdb::ColumnRefExpression>(*table));
-    }
     for (ParsedPtr& argument : call.children) replace_star_by_row(argument);
     if (call.function_name == "count_star" && !call.children.empty()) call.function_name = "count";
 }

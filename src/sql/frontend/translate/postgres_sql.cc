@@ -17,17 +17,22 @@
 
 #include "base/ascii.h"
 #include "base/sql_reader.h"
+#include "base/sqlstate.h"
 #include "builtins/engine/builtin.h"
+#include "duck/errors.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
 #include "duck/types/decimals.h"
 #include "duck/types/literals.h"
+#include "pgcatalog/facts.h"
 #include "statements/parser/placeholders.h"
 #include "translate/chain_limit.h"
+#include "translate/clauses.h"
 #include "translate/column_names.h"
 #include "translate/expansion_limit.h"
 #include "translate/hidden_columns.h"
 #include "translate/postgres_calls.h"
+#include "translate/recursion_rules.h"
 #include "translate/row_constructors.h"
 #include "translate/set_functions.h"
 
@@ -97,7 +102,9 @@ class Translator {
         const std::size_t beside = std::exchange(growth_, 1);
         ++depth_;
         if (expression->GetExpressionClass() == ExpressionClass::SUBQUERY)
-            visit_correlated(*expression->Cast<duckdb::SubqueryExpression>().subquery->node);
+            visit_subquery(expression->Cast<duckdb::SubqueryExpression>());
+        if (expression->GetExpressionClass() == ExpressionClass::WINDOW)
+            translate_frame(expression->Cast<duckdb::WindowExpression>());
         const Place inner = child_context(*expression, place);
         const ParsedPtr* const filter =
             expression->GetExpressionClass() == ExpressionClass::FUNCTION
@@ -108,6 +115,7 @@ class Translator {
         });
         const std::string alias = expression->GetAlias();
         std::size_t growth = translate_row_comparison(expression, place == Place::kFilter);
+        if (growth == 0) growth = translate_hypothetical_set(expression);
         if (growth == 0)
             growth = unnest_set_function(expression, place, text_)
                          ? 1
@@ -123,8 +131,27 @@ class Translator {
     /// The column aliases of a derived table, as in `(SELECT ...) AS t(a, b)`.
     using ColumnAliases = duckdb::vector<std::string>;
 
-    void visit(ParsedArguments& expressions) {
-        for (ParsedPtr& expression : expressions) visit(expression);
+    void visit(ParsedArguments& expressions, Place place = Place::kElsewhere) {
+        for (ParsedPtr& expression : expressions) visit(expression, place);
+    }
+
+    void visit_subquery(duckdb::SubqueryExpression& subquery) {
+        duckdb::QueryNode& query = *subquery.subquery->node;
+        if (subquery.subquery_type == duckdb::SubqueryType::EXISTS) fill_select_list(query, true);
+        visit_correlated(query);
+    }
+
+    /// A star that the text lacks is the placeholder of an empty select list.
+    void fill_select_list(duckdb::QueryNode& query, bool is_whole) const {
+        if (query.type == QueryNodeType::SET_OPERATION_NODE)
+            return fill_select_list(*query.Cast<duckdb::SetOperationNode>().children.at(0), false);
+        ParsedPtr& output = query.Cast<duckdb::SelectNode>().select_list.at(0);
+        const duckdb::optional_idx at = output->GetQueryLocation();
+        if (output->GetExpressionClass() != ExpressionClass::STAR || !at.IsValid() ||
+            at.GetIndex() >= text_.size() || !is_space(text_[at.GetIndex()]))
+            return;
+        if (!is_whole) reject("an operand of a set operation must have a select list");
+        output = expression_of("1");
     }
 
     /// A result column keeps the name of the function as the user wrote it. `aliases` is set for a
@@ -282,6 +309,7 @@ class Translator {
     void visit(duckdb::CommonTableExpressionMap& tables) {
         for (const auto& [name, table] : tables.map) {
             if (!table->query) continue;
+            check_recursion(*table->query);
             visit(*table->query->node, &table->aliases);
             chains_.add_cte(name, *table->query->node);
         }
@@ -317,6 +345,7 @@ class Translator {
             query, [this](ParsedPtr& key) { visit(key, Place::kOutput); });
         if (query.type == QueryNodeType::SELECT_NODE)
             check_distinct_sets(query.Cast<duckdb::SelectNode>());
+        translate_ties(query);
         value_tables_.resize(outer_count);
     }
 
@@ -334,7 +363,8 @@ class Translator {
                 return visit(*table->Cast<duckdb::SubqueryRef>().subquery->node,
                              &table->column_name_alias);
             case TableReferenceType::EXPRESSION_LIST:
-                for (auto& row : table->Cast<duckdb::ExpressionListRef>().values) visit(row);
+                for (auto& row : table->Cast<duckdb::ExpressionListRef>().values)
+                    visit(row, Place::kSingleValue);
                 return;
             case TableReferenceType::PIVOT:
                 visit(table->Cast<duckdb::PivotRef>().source);
@@ -364,6 +394,7 @@ class Translator {
 
     void visit(duckdb::UpdateSetInfo* assigned) {
         if (assigned == nullptr) return;
+        split_row_assignments(*assigned);
         visit(assigned->expressions);
         visit(assigned->condition, Place::kFilter);
     }
@@ -376,13 +407,18 @@ class Translator {
         if (insert.select_statement) visit(*insert.select_statement->node);
         if (insert.on_conflict_info) {
             duckdb::UpdateSetInfo* const assigned = insert.on_conflict_info->set_info.get();
+            if (assigned != nullptr && insert.on_conflict_info->indexed_columns.empty())
+                raise(sqlstate::kSyntaxError,
+                      "ON CONFLICT DO UPDATE requires inference specification or constraint name",
+                      "For example, ON CONFLICT (column_name).");
+            if (insert.on_conflict_info->condition)
+                reject("ON CONFLICT does not support the WHERE of a partial index");
             visit(assigned);
             // DuckDB would qualify the keywords with the table's name.
             if (assigned != nullptr) {
                 for (ParsedPtr& value : assigned->expressions) call_keyword(value);
                 if (assigned->condition) call_keyword(assigned->condition);
             }
-            visit(insert.on_conflict_info->condition);
         }
         visit_outputs(insert.returning_list);
     }
@@ -393,6 +429,9 @@ class Translator {
         visit(merge.join_condition);
         for (const auto& [when, actions] : merge.actions) {
             for (const auto& action : actions) {
+                if (action->action_type == duckdb::MergeActionType::MERGE_INSERT &&
+                    when != duckdb::MergeActionCondition::WHEN_NOT_MATCHED_BY_TARGET)
+                    raise(sqlstate::kSyntaxError, "only WHEN NOT MATCHED can have INSERT");
                 visit(action->condition);
                 visit(action->update_info.get());
                 visit(action->expressions);
@@ -493,6 +532,10 @@ void PostgresSql::translate(ParsedPtr& expression) const {
 
 bool is_postgres_function(const std::string& name) {
     return find_builtin(name) != nullptr || has_sql_expansion(name) || parser::makes_records(name);
+}
+
+bool is_in_pg_proc(const std::string& name) {
+    return pgcatalog::find_fact("pg_proc", "proname", name).has_value();
 }
 
 }  // namespace dlog::duck

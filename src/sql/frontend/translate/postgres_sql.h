@@ -29,5 +29,7 @@ class PostgresSql {
 
 /// Returns whether calls of this function are translated. `name` must be lowercase.
 bool is_postgres_function(const std::string& name);
+/// Returns whether PostgreSQL has a built-in function of this name.
+bool is_in_pg_proc(const std::string& name);
 
 }  // namespace dlog::duck

@@ -257,6 +257,9 @@ Place child_context(const duckdb::ParsedExpression& expression, Place place) {
     const ExpressionClass kind = expression.GetExpressionClass();
     if (place == Place::kFilter)
         return kind == ExpressionClass::CONJUNCTION ? place : Place::kElsewhere;
+    if (kind == ExpressionClass::CASE || kind == ExpressionClass::WINDOW ||
+        expression.GetExpressionType() == duckdb::ExpressionType::OPERATOR_COALESCE)
+        return Place::kSingleValue;
     if (kind == ExpressionClass::CAST || kind == ExpressionClass::COMPARISON) return place;
     if (kind == ExpressionClass::OPERATOR)
         return expression.GetExpressionType() == duckdb::ExpressionType::OPERATOR_NOT
@@ -279,6 +282,12 @@ bool unnest_set_function(ParsedPtr& expression, Place place, std::string_view te
     if (call == nullptr) return false;
     if (place == Place::kOutput) choose_series(*call);
     const std::string name = call->function_name;
+    if (place == Place::kSingleValue && name != "regexp_matches" &&
+        (name == kSeries || name == "unnest" || is_set(*call)))
+        raise({.sqlstate = sqlstate::kFeatureNotSupported,
+               .message = "set-returning functions are not allowed here",
+               .hint = "Move the function into a LATERAL FROM item."},
+              call->GetQueryLocation());
     const bool has_other_meaning = name == kSeries || name == "regexp_matches";
     if (has_other_meaning ? place != Place::kOutput : !is_set(*call)) return false;
     if (name != kSeries) rename(*call, builtin_name(name));

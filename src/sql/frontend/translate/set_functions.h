@@ -14,10 +14,11 @@ namespace dlog::duck {
 /// Makes generate_series() return INTEGER for INTEGER arguments. Needs a transaction.
 void add_integer_series(duckdb::ClientContext& context);
 
-/// The context of an expression. A set expands to rows only in the select list. Elsewhere,
+/// The context of an expression. A set expands to rows only in the select list. It is an error
+/// where a single value is needed: in CASE, COALESCE, VALUES and a window. Elsewhere,
 /// generate_series() returns a list and regexp_matches() a boolean, as in DuckDB. In a filter, NULL
 /// has the same effect as FALSE.
-enum class Place : std::uint8_t { kOutput, kFilter, kElsewhere };
+enum class Place : std::uint8_t { kOutput, kFilter, kSingleValue, kElsewhere };
 
 /// Returns the context for the children of an expression.
 Place child_context(const duckdb::ParsedExpression& expression, Place place);

@@ -42,9 +42,9 @@ TEST_CASE("facts are found by subject and object: now, in the past, and in an ol
             REQUIRE(sql("DELETE FROM f WHERE subject = '" + name("s") + "' AND object = '" +
                         name("o") + "'") == "");
         } else {
-            REQUIRE(sql("INSERT INTO f (subject, predicate, object, graph, source) VALUES (" +
-                        fact + ", '" + std::to_string(step) +
-                        "') ON CONFLICT DO UPDATE SET source = excluded.source") == "");
+            REQUIRE(sql("INSERT OR REPLACE INTO f (subject, predicate, object, graph, source) "
+                        "VALUES (" +
+                        fact + ", '" + std::to_string(step) + "')") == "");
         }
         if (step % 25 == 0) {
             if (step > 0) REQUIRE(old("COMMIT") == "");

@@ -30,7 +30,7 @@ std::string_view state_of_catalog_error(const duckdb::ErrorData& thrown) {
 }
 
 /// Maps substrings of DuckDB's binder errors to PostgreSQL SQLSTATEs.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 15> kBinderStates = {{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 16> kBinderStates = {{
     {"Max expression depth", sqlstate::kStatementTooComplex},
     {"does not have a column", sqlstate::kUndefinedColumn},
     {"not found in FROM clause", sqlstate::kUndefinedColumn},
@@ -42,6 +42,7 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 15> kBinderS
     {"values were supplied", sqlstate::kSyntaxError},
     {"same number of result columns", sqlstate::kSyntaxError},
     {"cannot be negative", sqlstate::kInvalidRowCountInLimitClause},
+    {"as conflict target are not referenced", "42P10"},  // invalid_column_reference
     {"GROUP BY", sqlstate::kGroupingError},
     {"Cannot compare", sqlstate::kUndefinedFunction},
     {"does not support the supplied arguments", sqlstate::kUndefinedFunction},

@@ -169,7 +169,7 @@ std::optional<std::string> constant_in(std::string_view text) {
     if (reader.is_at_end()) return value;
     if (is_cast ? !reader.take({"as"}) : !(reader.take_sign(':') && reader.take_sign(':')))
         return std::nullopt;
-    // Nothing but the name of a type may follow.
+    // Only a type name may follow the cast.
     for (; !reader.is_at_end(); reader.skip())
         if (const SqlToken& token = reader.peek();
             token.kind == kString ||

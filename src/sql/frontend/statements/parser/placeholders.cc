@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <array>
-#include <initializer_list>
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/parse_number.h"
 #include "base/sql_lexer.h"
 #include "base/sql_reader.h"
+#include "statements/parser/tokens.h"
 
 namespace dlog::parser {
 namespace {
@@ -17,10 +17,6 @@ namespace {
 constexpr std::string_view kOperatorSigns = "+-*/<>=~!@#%^&|`?";
 constexpr std::string_view kRareSigns = "~!@#%^&|`?";
 constexpr std::size_t kOperatorBytesMax = 63;
-
-bool is_any(const SqlToken& token, std::initializer_list<std::string_view> words) {
-    return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
-}
 
 /// Whether a `?` after this token is an operator rather than a parameter.
 bool ends_operand(const SqlToken& token) {
@@ -52,7 +48,9 @@ bool may_need_stand_ins(std::string_view text) {
         if (c == '#' || c == '?' || c == '~' || (c == '-' && is_here("->")) ||
             (c == 'l' && is_here("like")) || (c == '_' && is_here("_to_record")) ||
             (c == 'i' && is_here("interval")) || (c == 'v' && is_here("variadic")) ||
-            (c == 'o' && is_here("overriding")) ||
+            (c == 'o' && is_here("overriding")) || (c == 'u' && is_here("using")) ||
+            (c == 't' && is_here("ties")) || (c == 'e' && is_here("exists")) ||
+            (c == 'w' && is_here("within")) ||
             (c == 'c' && (is_here("constraint") || is_here("cypher"))) ||
             (c == 's' && (is_here("similar") || is_here("symmetric") || is_here("sparql"))))
             return true;
@@ -83,7 +81,8 @@ class Speller {
             const SqlToken token = reader_.peek();
             reader_.skip();
             const bool was_match = std::exchange(is_after_match_, false);
-            if (token.kind == SqlToken::Kind::kWord) read_word(token, was_match);
+            if (token.kind == SqlToken::Kind::kWord && !read_clause(token))
+                read_word(token, was_match);
             if (token.kind == SqlToken::Kind::kSign) read_sign(token);
             previous_ = token;
         }
@@ -95,8 +94,9 @@ class Speller {
     struct List {
         std::optional<int> lambda_place;
         int place = 0;
-        bool is_substring = false;
         bool awaits_escape = false;
+        /// The token before it.
+        SqlToken head = {};
     };
 
     [[nodiscard]] std::size_t offset_of(std::string_view part) const {
@@ -110,12 +110,60 @@ class Speller {
         result_->replace(offset_of(part), part.size(), padded);
     }
 
+    /// Returns false unless the word begins a clause that DuckDB's parser rejects or drops.
+    bool read_clause(const SqlToken& word) {
+        const SqlToken next = reader_.peek();
+        if (word.is("overriding") && is_any(next, {"system", "user"})) {
+            reader_.skip();
+            if (reader_.peek().is("value")) read_overriding(word, next);
+        } else if (word.is("using") && (next.is_sign('<') || next.is_sign('>')) &&
+                   operator_at(text_, offset_of(next.text)).size() == 1) {
+            replace(word.text, next.is_sign('<') ? "ASC" : "DESC");
+            replace(next.text, "");
+        } else if (word.is("fetch") && is_any(next, {"first", "next"})) {
+            fetch_ = {word.text.begin(), next.text.end()};
+        } else if (is_any(word, {"row", "rows"}) && !fetch_.empty() && next.is("with")) {
+            reader_.skip();
+            if (!reader_.peek().is("ties")) return true;
+            replace({word.text.begin(), reader_.peek().text.end()},
+                    previous_.text.end() == fetch_.end() ? "1)" : ")");
+            replace(std::exchange(fetch_, {}), "LIMIT " + std::string(kTiesPlaceholder) + '(');
+        } else if (word.is("select") && is_any(next, {"from", "where"}) && !lists_.empty() &&
+                   previous_.is_sign('(') && lists_.back().head.is("exists") &&
+                   is_space(*word.text.end())) {
+            replace({word.text.end(), 1}, "*");
+        } else {
+            return false;
+        }
+        return true;
+    }
+
+    /// The reader is at the word VALUE.
+    void read_overriding(const SqlToken& word, const SqlToken& kind) {
+        const bool has_list = previous_.is_sign(')');
+        if (has_list) replace(previous_.text, ",");
+        const auto name = kind.is("user") ? kUserValuePlaceholder : kSystemValuePlaceholder;
+        replace({word.text.begin(), reader_.peek().text.end()},
+                (has_list ? "" : "(") + std::string(name) + ')');
+    }
+
+    /// Joins the arguments of a hypothetical-set aggregate, which end at `close`, with its ORDER
+    /// BY.
+    bool read_within_group(const SqlToken& close) {
+        if (!is_hypothetical_set(lists_.back().head.text) || !reader_.take({"within", "group"}) ||
+            !reader_.peek().is_sign('('))
+            return false;
+        replace({close.text.begin(), reader_.peek().text.end()}, "");
+        reader_.skip();
+        return true;
+    }
+
     void read_word(const SqlToken& word, bool is_behind_match) {
         const SqlToken next = reader_.peek();
         if (word.is("similar") && next.is("to")) {
             replace(word.text, "LIKE");
             replace(next.text, "");
-        } else if (word.is("similar") && !lists_.empty() && lists_.back().is_substring &&
+        } else if (word.is("similar") && !lists_.empty() && lists_.back().head.is("substring") &&
                    ends_operand(previous_)) {
             replace(word.text, "FROM");
             lists_.back().awaits_escape = true;
@@ -133,10 +181,6 @@ class Speller {
             if (reader_.take_name())
                 replace({word.text.begin(), name.end()},
                         '(' + std::string(name) + ',' + std::string(kConstraintPlaceholder) + ')');
-        } else if (word.is("overriding") && is_any(next, {"system", "user"})) {
-            reader_.skip();
-            if (const SqlToken last = reader_.peek(); last.is("value"))
-                replace({word.text.begin(), last.text.end()}, "");
         } else if (is_any(word, {"like", "ilike"})) {
             is_after_match_ = true;
         } else if (is_behind_match && next.is_sign('(') && is_any(word, {"any", "some", "all"})) {
@@ -167,10 +211,12 @@ class Speller {
 
     void read_sign(const SqlToken& token) {
         if (token.is_sign('(') || token.is_sign('['))
-            return lists_.push_back({.lambda_place = place_of_lambda(previous_),
-                                     .is_substring = previous_.is("substring")});
+            return lists_.push_back(
+                {.lambda_place = place_of_lambda(previous_), .head = previous_});
         if (!lists_.empty() && token.is_sign(',')) ++lists_.back().place;
-        if (!lists_.empty() && (token.is_sign(')') || token.is_sign(']'))) lists_.pop_back();
+        if (!lists_.empty() && (token.is_sign(')') || token.is_sign(']')) &&
+            !read_within_group(token))
+            lists_.pop_back();
         const std::string_view sign = operator_at(text_, offset_of(token.text));
         for (std::size_t i = 1; i < sign.size(); ++i) reader_.skip();
         is_after_match_ = sign.contains('~');
@@ -190,6 +236,8 @@ class Speller {
     std::string_view text_;
     SqlReader reader_;
     SqlToken previous_;
+    /// The words FETCH FIRST of the last such clause.
+    std::string_view fetch_;
     bool is_after_match_ = false;
     std::size_t declared_until_ = 0;
     std::vector<List> lists_;
@@ -297,6 +345,18 @@ bool inserts_into_part(std::string_view text) {
         if (!has_several) break;
     }
     return false;
+}
+
+std::optional<std::string> starred_table_at(std::string_view text, std::size_t at) {
+    SqlReader reader = reader_at(text, at);
+    if (!reader.take_name() || !reader.take_sign('(')) return std::nullopt;
+    const auto table = reader.take_name();
+    return reader.take_sign('.') && reader.take_sign('*') ? table : std::nullopt;
+}
+
+bool is_hypothetical_set(std::string_view function) {
+    return is_any({SqlToken::Kind::kWord, function},
+                  {"rank", "dense_rank", "percent_rank", "cume_dist"});
 }
 
 bool makes_records(std::string_view function) {

@@ -17,16 +17,23 @@ inline constexpr std::string_view kOperatorPlaceholder = "`";
 inline constexpr std::string_view kQuantifierPlaceholder = "_q_";
 /// `(name,_on_name_)` replaces `ON CONSTRAINT name` after ON CONFLICT.
 inline constexpr std::string_view kConstraintPlaceholder = "_on_name_";
+/// These replace OVERRIDING SYSTEM VALUE and OVERRIDING USER VALUE, as the last of an INSERT's
+/// columns.
+inline constexpr std::string_view kSystemValuePlaceholder = "_system_value_";
+inline constexpr std::string_view kUserValuePlaceholder = "_user_value_";
+/// `LIMIT _t_(n)` replaces `FETCH FIRST n ROWS WITH TIES`.
+inline constexpr std::string_view kTiesPlaceholder = "_t_";
 
 /// `_i_('1 2')` replaces an `IntervalLiteral`.
 inline constexpr std::string_view kIntervalPlaceholder = "_i_";
 
 /// Returns `nullopt` if the SQL needs no placeholders. In addition to those above:
 ///
-/// - LIKE replaces SIMILAR TO.
+/// - LIKE replaces SIMILAR TO, and ASC and DESC replace `USING <` and `USING >`.
 /// - FROM and FOR replace the keywords in `substring(x SIMILAR pattern ESCAPE character)`.
-/// - Spaces replace SYMMETRIC, OVERRIDING SYSTEM VALUE, and the types in `jsonb_to_record(x) AS t(a
-/// int)`.
+/// - Spaces replace SYMMETRIC, the types in `jsonb_to_record(x) AS t(a int)`, and the text between
+///   the arguments of a hypothetical-set aggregate and its ORDER BY.
+/// - `*` replaces the space in `EXISTS (SELECT FROM`.
 /// - A table alias replaces the AS of `AS (a int)`.
 ///
 /// DuckDB's lambda arrow and the parameter marker `?` are left unchanged.
@@ -59,6 +66,13 @@ struct IntervalLiteral {
 
 /// Whether the column list of an INSERT has a subscript or a field, which DuckDB's parser drops.
 [[nodiscard]] bool inserts_into_part(std::string_view text);
+
+/// Returns `t` if the call `f(t.*)` begins at this byte. DuckDB's parser drops a star that is the
+/// only argument, as it does for `count(*)`.
+[[nodiscard]] std::optional<std::string> starred_table_at(std::string_view text, std::size_t at);
+
+/// Whether this is `rank` or one of the three like it, which can be aggregates with WITHIN GROUP.
+[[nodiscard]] bool is_hypothetical_set(std::string_view function);
 
 /// Whether this is `json_to_record` or a variant, whose columns are declared in the query.
 [[nodiscard]] bool makes_records(std::string_view function);

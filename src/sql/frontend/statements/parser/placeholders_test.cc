@@ -24,6 +24,14 @@ TEST_CASE("operators get stand-ins of their own length") {
     CHECK(operator_at("OPERATOR(pg_catalog.!~) a", 0) == "!~");
 }
 
+TEST_CASE("clauses get stand-ins of their own length") {
+    CHECK(spelt("t (a) OVERRIDING USER VALUE") == "t (a, _user_value_)        ");
+    CHECK(spelt("a USING <, b USING >") == "a ASC    , b DESC   ");
+    CHECK(spelt("FETCH NEXT 2 ROWS WITH TIES") == "LIMIT _t_( 2 )             ");
+    CHECK(spelt("EXISTS (SELECT FROM t)") == "EXISTS (SELECT*FROM t)");
+    CHECK(spelt("rank(1) WITHIN GROUP (ORDER BY a)") == "rank(1                ORDER BY a)");
+}
+
 TEST_CASE("strings, comments, parameters and lambdas keep their signs") {
     CHECK(spelt("SELECT '->', \"?\" /* #> */ FROM t WHERE a = ? LIMIT ?") == "as it is");
     CHECK(spelt("list_filter(a->'b', x -> x->'c')") == "list_filter(a` 'b', x -> x` 'c')");

@@ -1,20 +1,15 @@
 #include "statements/parser/stars.h"
 
 #include <algorithm>
-#include <initializer_list>
 #include <ranges>
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/result.h"
-#include "base/sql_reader.h"
+#include "statements/parser/tokens.h"
 
 namespace dlog::parser {
 namespace {
-
-bool is_any_word(const SqlToken& token, std::initializer_list<const char*> words) {
-    return std::ranges::any_of(words, [&](const char* word) { return token.is(word); });
-}
 
 /// The state of the query at one level of parentheses.
 struct QueryScope {
@@ -33,7 +28,7 @@ struct QueryScope {
     /// Returns whether the token begins a query with FROM or TABLE.
     bool advance(const SqlToken& previous, const SqlToken& token) {
         const bool is_first = may_begin || (is_in_with && previous.is_sign(')'));
-        const bool has_no_list = is_first && is_any_word(token, {"from", "table"});
+        const bool has_no_list = is_first && is_any(token, {"from", "table"});
         if (may_begin && token.is("with")) {
             is_in_with = true;
             with_begin = token.text.data();
@@ -44,8 +39,8 @@ struct QueryScope {
         }
         if (token.is("select")) is_in_select_list = true;
         if (token.is("from") && !previous.is("distinct")) is_in_select_list = false;
-        may_begin = is_any_word(token, {"union", "except", "intersect"}) ||
-                    (may_begin && is_any_word(token, {"all", "distinct", "by", "name"}));
+        may_begin = is_any(token, {"union", "except", "intersect"}) ||
+                    (may_begin && is_any(token, {"all", "distinct", "by", "name"}));
         if (may_begin) first_from = {};
         return has_no_list;
     }
@@ -53,8 +48,8 @@ struct QueryScope {
 
 bool ends_from_clause(const SqlToken& token) {
     return token.kind == SqlToken::Kind::kEnd || token.is_sign(')') || token.is_sign(';') ||
-           is_any_word(token, {"select", "where", "group", "having", "window", "qualify", "order",
-                               "limit", "offset", "fetch", "for", "union", "except", "intersect"});
+           is_any(token, {"select", "where", "group", "having", "window", "qualify", "order",
+                          "limit", "offset", "fetch", "for", "union", "except", "intersect"});
 }
 
 /// Consumes the rest of a FROM clause, and returns it without the keyword.
@@ -116,7 +111,7 @@ Star take_star(const char* item, const SqlToken& token, bool begins_item, SqlRea
         bool has_star = false;
         for (SqlReader inner({token.text.end(), end}); !inner.is_at_end(); inner.skip()) {
             has_star |= inner.peek().is_sign('*');
-            star.changes_columns |= has_star && is_any_word(inner.peek(), {"replace", "rename"});
+            star.changes_columns |= has_star && is_any(inner.peek(), {"replace", "rename"});
         }
         is_understood = begins_item && !star.changes_columns;
     }
@@ -142,7 +137,7 @@ Star take_star(const char* item, const SqlToken& token, bool begins_item, SqlRea
 bool begins_star(const SqlToken& token, bool begins_item, const SqlToken& next) {
     if (token.is("columns")) return next.is_sign('(');
     return token.is_sign('*') &&
-           (begins_item || next.is_sign(',') || is_any_word(next, {"from", "exclude", "rename"}));
+           (begins_item || next.is_sign(',') || is_any(next, {"from", "exclude", "rename"}));
 }
 
 }  // namespace
@@ -158,12 +153,12 @@ contract::Result<void> for_each_star(
         const SqlToken previous = std::exchange(last, token);
         reader.skip();
         const bool begins_item = std::exchange(
-            is_item_next, token.is_sign(',') || is_any_word(token, {"select", "distinct", "all"}) ||
+            is_item_next, token.is_sign(',') || is_any(token, {"select", "distinct", "all"}) ||
                               (token.is_sign(')') && scopes.back().is_distinct_on));
         if (!previous.is_sign('.') && !token.is_sign('.')) item = token.text.data();
         const bool is_implied = scopes.back().advance(previous, token);
         if (token.is_sign('('))
-            scopes.push_back({.is_ignored = is_any_word(previous, {"exists", "trim"}),
+            scopes.push_back({.is_ignored = is_any(previous, {"exists", "trim"}),
                               .is_distinct_on = previous.is("on")});
         if (token.is_sign(')') && scopes.size() > 1) scopes.pop_back();
         QueryScope& scope = scopes.back();

@@ -102,4 +102,8 @@ std::string_view Tokens::rest() {
     return text_.substr(begin, end - begin);
 }
 
+bool is_any(const SqlToken& token, std::initializer_list<std::string_view> words) {
+    return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
+}
+
 }  // namespace dlog::parser

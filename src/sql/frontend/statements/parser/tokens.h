@@ -13,6 +13,9 @@
 
 namespace dlog::parser {
 
+/// Whether the token is one of these lowercase keywords.
+[[nodiscard]] bool is_any(const SqlToken& token, std::initializer_list<std::string_view> words);
+
 /// A reader that keeps its first error, and is at its end from then on. So a rule needs no error
 /// handling: it returns an incomplete tree, which `parse` discards. Each loop must stop at the end.
 class Tokens : public SqlReader {

@@ -2,23 +2,32 @@
 /// ALWAYS (PostgreSQL 18 §5.3, §5.4).
 #pragma once
 
+#include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
-#include <string_view>
+#include <vector>
 
-#include "contract/topic.h"
+#include "contract/error.h"
 #include "duck/duckdb.h"
 
 namespace dlog::duck {
 
-/// Returns null if the table does not exist or is not a topic.
-using FindTarget =
-    std::function<contract::TopicPtr(const std::string& schema, const std::string& table)>;
+struct TargetColumn {
+    enum class Kind : std::uint8_t { kPlain, kGenerated, kIdentityByDefault, kIdentityAlways };
+    std::string name;
+    Kind kind = Kind::kPlain;
+};
+/// All columns of a table in order. May be empty if all are plain.
+using TargetColumns = std::vector<TargetColumn>;
 
-/// Throws 428C9 if an INSERT, UPDATE or MERGE assigns another value to such a column. `text` is the
-/// statement's SQL, since DuckDB's parser drops OVERRIDING. If it is empty, identity columns take
-/// any value.
-void check_generated_assignments(const duckdb::SQLStatement& statement, std::string_view text,
-                                 const FindTarget& find);
+/// Removes the placeholders of OVERRIDING (statements/parser/placeholders.h) from an INSERT or
+/// MERGE. SYSTEM VALUE marks the values as permitted, and USER VALUE drops those of the identity
+/// columns.
+void apply_overriding(duckdb::SQLStatement& write, const std::function<TargetColumns()>& columns);
+
+/// Returns 428C9 if an INSERT, UPDATE or MERGE assigns a value that is not permitted.
+[[nodiscard]] std::optional<contract::Error> find_forbidden_assignment(
+    const duckdb::SQLStatement& write, const TargetColumns& columns);
 
 }  // namespace dlog::duck

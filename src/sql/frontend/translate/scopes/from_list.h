@@ -30,6 +30,8 @@ struct FromItem {
     duckdb::vector<std::string> engine_names = {};
     /// DuckDB names them so only if they become its column aliases.
     bool is_derived = false;
+    /// The names of a table's columns if it has column aliases, which do not change its row type.
+    std::vector<std::string> field_names = {};
 };
 
 struct FromColumn {

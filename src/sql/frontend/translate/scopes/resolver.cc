@@ -63,10 +63,47 @@ bool is_column_list(const duckdb::ParsedExpression& output) {
     });
 }
 
-bool is_aggregate_of_subquery(const duckdb::ParsedExpression& call) {
+bool is_aggregate_call(const duckdb::ParsedExpression& call) {
     const std::string& name = call.Cast<duckdb::FunctionExpression>().function_name;
-    return (name.ends_with("_agg") || name == "every" || is_listed({&kAggregates, 1}, name)) &&
-           call.HasSubquery();
+    return name.ends_with("_agg") || name == "every" || is_listed({&kAggregates, 1}, name);
+}
+
+/// Returns null unless the expression is ROW(...).
+ExpressionTrees* row_fields(duckdb::ParsedExpression& expression) {
+    if (expression.GetExpressionClass() != ExpressionClass::FUNCTION) return nullptr;
+    auto& call = expression.Cast<duckdb::FunctionExpression>();
+    return call.function_name == "row" ? &call.children : nullptr;
+}
+
+/// Returns the columns of a table of this scope or an outer one.
+ExpressionTrees row_columns(const FromItem& item, const NameScope& scope) {
+    ExpressionTrees columns;
+    for (const NameScope* level = &scope; level != nullptr && columns.empty(); level = level->outer)
+        for (const FromColumn* const column : level->tables.star(&item))
+            columns.push_back(qualified_reference(*column));
+    return columns;
+}
+
+/// Returns the table's row in the form that DuckDB's binder gives a whole-row reference.
+ExpressionTree whole_row(const FromItem& item, const NameScope& scope) {
+    ExpressionTrees columns = row_columns(item, scope);
+    for (std::size_t i = 0; i < std::min(columns.size(), item.field_names.size()); ++i)
+        columns[i]->SetAlias(item.field_names[i]);
+    return duckdb::make_uniq<duckdb::FunctionExpression>("struct_pack", std::move(columns));
+}
+
+/// Tables of different schemas may have the same name (PostgreSQL's `checkNameSpaceConflicts`).
+void check_table_names(const FromList& left, const FromList& right) {
+    const auto is_table = [](const FromItem& item) {
+        return item.ref == nullptr || item.ref->type == TableReferenceType::BASE_TABLE;
+    };
+    for (const FromItem* const item : right.items())
+        for (const FromItem* const other : left.find_items(item->name))
+            if (item->has_written_name && other->has_written_name && item->name == other->name &&
+                !(is_table(*item) && is_table(*other) &&
+                  (item->topic != other->topic || item->is_open)))
+                raise("42712",  // duplicate_alias
+                      "table name " + in_quotes(item->name, '"') + " specified more than once");
 }
 
 class ColumnResolver {
@@ -216,6 +253,11 @@ class ColumnResolver {
             QueryOutputs outputs{.is_open = true};
             fold(table->aliases);
             if (table->query) outputs = visit(*table->query->node, outer);
+            if (!outputs.is_open && table->aliases.size() > outputs.names.size())
+                raise("42P10",  // invalid_column_reference
+                      "WITH query " + in_quotes(written, '"') + " has " +
+                          std::to_string(outputs.names.size()) + " columns available but " +
+                          std::to_string(table->aliases.size()) + " columns specified");
             KnownWithQuery query = ctes_.end_definition();
             query.outputs = renamed(std::move(outputs), table->aliases);
             ctes_.add(std::move(query));
@@ -234,6 +276,7 @@ class ColumnResolver {
             outputs = visit(*operation.children.at(0), outer);
             for (const auto& part : operation.children | std::views::drop(1)) visit(*part, outer);
             outputs.is_open |= operation.setop_type == duckdb::SetOperationType::UNION_BY_NAME;
+            check_sorted_outputs(query, outputs);
         } else if (query.type == QueryNodeType::RECURSIVE_CTE_NODE) {
             auto& recursive = query.Cast<duckdb::RecursiveCTENode>();
             fold(recursive.aliases);
@@ -244,6 +287,20 @@ class ColumnResolver {
         ctes_.keep_first(cte_count);
         level_ = around;
         return outputs;
+    }
+
+    /// DuckDB would also sort a set operation by the name of an output of a later operand.
+    static void check_sorted_outputs(duckdb::QueryNode& operation, const QueryOutputs& outputs) {
+        duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(
+            operation, [&](const ExpressionTree& key) {
+                if (outputs.is_open || !is_bare_column(*key) || key->HasAlias()) return;
+                const std::string& name = key->Cast<duckdb::ColumnRefExpression>().GetColumnName();
+                const auto is_it = [&](auto& output) { return equal_ignoring_case(output, name); };
+                if (std::ranges::none_of(outputs.names, is_it))
+                    raise({.sqlstate = sqlstate::kUndefinedColumn,
+                           .message = "column " + in_quotes(name, '"') + " does not exist"},
+                          key->GetQueryLocation());
+            });
     }
 
     /// `is_read` is false under EXISTS, which ignores its outputs.
@@ -261,7 +318,7 @@ class ColumnResolver {
                 visit_output(output, scope);
         }
         if (is_read && tables.has_merged_columns()) expand_stars(select.select_list, tables);
-        visit(select.where_clause, scope);
+        visit(select.where_clause, {outer, tables, false, &select, &aliases, true});
         for (ExpressionTree& key : select.groups.group_expressions)
             visit_group_key(key, scope, outputs);
         visit(select.having, scope);
@@ -412,6 +469,7 @@ class ColumnResolver {
         ++sibling_count_;
         FromList tables = visit(table, &before);
         --sibling_count_;
+        check_table_names(left, tables);
         return tables;
     }
 
@@ -436,7 +494,7 @@ class ColumnResolver {
             tables.append(std::move(right));
         else
             tables.merge(std::move(right), names, join.type);
-        visit(join.condition, {outer, tables});
+        visit(join.condition, {.outer = outer, .tables = tables, .is_filter = true});
         if (is_filter) return left;
         return tables;
     }
@@ -578,6 +636,7 @@ class ColumnResolver {
         FromList tables = item_for(table, known->name, {known->columns, known->is_open});
         FromItem& item = *tables.items()[0];
         item.has_exact_names = known->is_topic;
+        if (!table.column_name_alias.empty() && !known->is_open) item.field_names = known->columns;
         for (const std::string& column : known->system_columns)
             tables.add_column(item, column, FromColumn::Kind::kSystem);
         if (known->is_topic) item.topic = known->name;
@@ -638,6 +697,10 @@ class ColumnResolver {
                 });
                 break;
             }
+            case ExpressionClass::COMPARISON:
+                expand_row(expression->Cast<duckdb::ComparisonExpression>().left, scope);
+                expand_row(expression->Cast<duckdb::ComparisonExpression>().right, scope);
+                break;
             case ExpressionClass::LAMBDA:
                 duckdb::ParsedExpressionIterator::VisitExpression<duckdb::ColumnRefExpression>(
                     *expression->Cast<duckdb::LambdaExpression>().lhs, [&](const auto& parameter) {
@@ -649,7 +712,8 @@ class ColumnResolver {
                 const std::string& schema = expression->Cast<duckdb::FunctionExpression>().schema;
                 if (stored_ != nullptr && !schema.empty() && schema != DEFAULT_SCHEMA)
                     stored_->note_unresolved();
-                if (is_aggregate_of_subquery(*expression))
+                if (scope.outer != nullptr && is_aggregate_call(*expression) &&
+                    (scope.is_filter || expression->HasSubquery()))
                     return visit_aggregate(*expression, scope);
                 break;
             }
@@ -659,6 +723,37 @@ class ColumnResolver {
         duckdb::ParsedExpressionIterator::EnumerateChildren(
             *expression, [&](ExpressionTree& child) { visit(child, scope); });
         bound_names_.resize(bound_count);
+    }
+
+    /// Returns the table of `t.*`, or null if the expression is something else.
+    const FromItem* starred_item(const duckdb::ParsedExpression& part, const NameScope& scope) {
+        const duckdb::StarExpression* const star = plain_star(part);
+        for (const NameScope* level = &scope; star && level != nullptr; level = level->outer) {
+            const auto items = level->tables.find_items(star->relation_name);
+            if (level->is_hidden || items.empty()) continue;
+            if (stored_ != nullptr || items.size() > 1 || items[0]->is_open)
+                reject("cannot compare " + star->ToString() + " here", "List its columns.");
+            count_columns(level->tables.size());
+            return items[0];
+        }
+        return nullptr;
+    }
+
+    /// As an operand, `t.*` is the table's row. Within ROW(...), it stands for its columns.
+    void expand_row(ExpressionTree& operand, const NameScope& scope) {
+        if (const FromItem* const item = starred_item(*operand, scope))
+            operand = whole_row(*item, scope);
+        ExpressionTrees* const fields = row_fields(*operand);
+        if (fields == nullptr) return;
+        if (fields->empty())
+            if (const auto table = source_.starred_table(operand->GetQueryLocation()))
+                fields->push_back(duckdb::make_uniq<duckdb::StarExpression>(*table));
+        for (ExpressionTree& field : std::exchange(*fields, {})) {
+            if (const FromItem* const item = starred_item(*field, scope))
+                std::ranges::move(row_columns(*item, scope), std::back_inserter(*fields));
+            else
+                fields->push_back(std::move(field));
+        }
     }
 
     /// An aggregate of only outer columns belongs to the outer query (PostgreSQL 15 §4.2.7). DuckDB
@@ -674,10 +769,20 @@ class ColumnResolver {
                                        : std::ranges::contains(level.tables.items(), item);
             });
         };
-        for (const NameScope* level = scope.outer; level != nullptr; level = level->outer)
-            if (is_used_in(*level) && !is_used_in(scope))
+        const auto is_own = [&](auto* item) {
+            return std::ranges::contains(scope.tables.items(), item);
+        };
+        for (const NameScope* level = scope.outer; level != nullptr; level = level->outer) {
+            if (!is_used_in(*level)) continue;
+            if (!is_used_in(scope) && call.HasSubquery())
                 reject("an aggregate of an outer query's columns cannot contain a subquery",
                        "Compute the aggregate in the outer query.");
+            // DuckDB would move it to the outer query, with the columns of this one.
+            if (scope.is_filter &&
+                std::ranges::any_of(used_items_ | std::views::drop(first), is_own))
+                raise(sqlstate::kGroupingError,
+                      "aggregate functions are not allowed in WHERE or in JOIN conditions");
+        }
         if (--aggregate_depth_ == 0) used_items_.clear();
     }
 
@@ -706,6 +811,11 @@ class ColumnResolver {
         if (match.uncertain != nullptr) uncertain_.emplace(match.uncertain, written[0]);
         if (stored_ != nullptr) store(match, scope, at);
         is_captured |= note_use(match);
+        if (match.row != nullptr && written.size() == 1 && !match.row->field_names.empty()) {
+            const std::string alias = expression->GetAlias();
+            expression = whole_row(*match.row, scope);
+            expression->SetAlias(alias);
+        }
         if (match.column == nullptr || !(match.is_captured || is_captured)) return;
         ExpressionTree column = qualified_reference(*match.column);
         for (const std::string& field : written | std::views::drop(first + match.part_count)) {
@@ -756,9 +866,9 @@ class ColumnResolver {
     std::size_t column_count_ = 0;
 };
 
-/// True for most small statements: one table, and neither a quote nor an alias.
+/// True for most small statements: one table, and no quote, alias or `t.*`.
 bool has_only_plain_names(duckdb::SQLStatement& statement) {
-    if (statement.query.contains('"')) return false;
+    if (statement.query.contains('"') || statement.query.contains(".*")) return false;
     std::size_t source_count = statement.type == StatementType::SELECT_STATEMENT ? 0 : 1;
     bool is_plain = true;
     const auto check_case = [&](std::string_view name) { is_plain &= name == lower_ascii(name); };

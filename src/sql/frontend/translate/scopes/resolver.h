@@ -38,6 +38,7 @@ using FindRelation = std::function<std::optional<KnownRelation>(const duckdb::Ba
 /// - `*` lists the columns of USING and NATURAL first.
 /// - Output aliases, and the tables before a subquery without LATERAL, are not in scope. A name
 ///   that one of these would capture is qualified, or else rejected.
+/// - `t.*` is expanded in the operands of a comparison.
 ///
 /// Throws PostgreSQL's errors. Positions refer to `statement.query`.
 void resolve_columns(duckdb::SQLStatement& statement, const FindRelation& find);

@@ -21,6 +21,8 @@ struct NameScope {
     /// The query whose output aliases only DuckDB sees, and these aliases. Both may be null.
     duckdb::SelectNode* select = nullptr;
     const duckdb::case_insensitive_set_t* aliases = nullptr;
+    /// The names are those of a WHERE or ON, which cannot have an aggregate of this level.
+    bool is_filter = false;
 };
 
 struct ColumnMatch {

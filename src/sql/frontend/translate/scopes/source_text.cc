@@ -8,6 +8,7 @@
 #include "base/sql_reader.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
+#include "statements/parser/placeholders.h"
 
 namespace dlog::duck {
 
@@ -83,6 +84,10 @@ duckdb::optional_idx SourceText::find_lateral(duckdb::SQLStatement& query, std::
          range != laterals_.end() && range->begin <= used.begin; ++range)
         if (used.end < range->end) return range->begin;
     return {};
+}
+
+std::optional<std::string> SourceText::starred_table(duckdb::optional_idx at) const {
+    return at.IsValid() ? parser::starred_table_at(text_, at.GetIndex()) : std::nullopt;
 }
 
 std::size_t SourceText::end_of_name(std::size_t at) const {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -40,6 +41,8 @@ class SourceText {
     /// query.
     [[nodiscard]] duckdb::optional_idx find_lateral(duckdb::SQLStatement& query,
                                                     std::size_t from) const;
+    /// Returns `t` if the call `f(t.*)` starts at byte `at`.
+    [[nodiscard]] std::optional<std::string> starred_table(duckdb::optional_idx at) const;
     /// Returns the end of the dotted name that starts at byte `at`.
     [[nodiscard]] std::size_t end_of_name(std::size_t at) const;
     /// Returns the end of the right table of the join whose first keyword is at byte `at`.
