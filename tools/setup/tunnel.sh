@@ -6,6 +6,11 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 target=${1:?usage: tunnel.sh DIRECTORY}
 source "$root/tools/progress.sh"
 
+# Two builds would overwrite each other's files.
+mkdir -p "$target"
+exec 9>"$target/tunnel.lock"
+flock 9
+
 export PATH=$root/.cache/toolchain/bin:$PATH
 step "installing Go" "$root/tools/setup/toolchain.sh" "$root/.cache/toolchain" go
 if [ -e "$target/dlog-tunnel" ]; then

@@ -220,7 +220,7 @@ def test_column_files_follow_a_change_of_the_expression(sql):
 
 
 @pytest.mark.full
-def test_an_expression_in_the_topic_setting_is_checked_too(node, sql):
+def test_an_expression_in_the_topic_setting_is_checked_too(node):
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": node.bootstrap})
 
     def create(name: str, columns: str) -> None:
@@ -229,11 +229,8 @@ def test_an_expression_in_the_topic_setting_is_checked_too(node, sql):
 
     with pytest.raises(confluent_kafka.KafkaException, match="generated column g"):
         create("defaulted", "g INT GENERATED ALWAYS AS (1) DEFAULT 2")
-    create("unsafe", "n INT, g TEXT GENERATED ALWAYS AS (current_setting('TimeZone'))")
-    produce(node, "unsafe", [("1", {"n": 1})])
-    assert state_of(sql, "SELECT g FROM unsafe") == "42P17"
-    sql.execute("ALTER TABLE unsafe ALTER g SET EXPRESSION AS (n)")
-    assert rows(sql, "SELECT g FROM unsafe") == [("1",)]
+    with pytest.raises(confluent_kafka.KafkaException, match="not immutable"):
+        create("unsafe", "n INT, g TEXT GENERATED ALWAYS AS (current_setting('TimeZone'))")
 
 
 @pytest.mark.full
