@@ -56,7 +56,7 @@ bool read_action(SqlReader& reader, KeyAction& action) {
 bool read_references(SqlReader& reader, Constraint& key) {
     key.kind = ConstraintKind::kForeignKey;
     if (!reader.take({"references"})) return false;
-    key.table = take_relation(reader).value_or("");
+    key.table = joined(take_dotted_names(reader), ".");
     key.table_columns = take_identifiers(reader).value_or(std::vector<std::string>());
     (void)reader.take({"match", "simple"});
     while (true) {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/joined.h"
 #include "schema/names.h"
 #include "schema/sql_parts.h"
 
@@ -24,10 +25,12 @@ bool read_type(SqlReader& reader, SequenceOptions& options) {
 bool read_owner(SqlReader& reader, SequenceOptions& options) {
     options.owner_table = "";
     if (reader.take({"none"})) return true;
-    options.owner_table = take_relation(reader);
-    if (!options.owner_table || !reader.take_sign('.')) return false;
-    options.owner_column = take_identifier(reader).value_or("");
-    return !options.owner_column.empty();
+    std::vector<std::string> parts = take_dotted_names(reader, 2);
+    if (parts.size() < 2) return false;
+    options.owner_column = std::move(parts.back());
+    parts.pop_back();
+    options.owner_table = joined(parts, ".");
+    return true;
 }
 
 /// Returns nothing if no option starts here; otherwise returns whether the option is complete.
@@ -56,7 +59,7 @@ std::optional<bool> read_option(SqlReader& reader, SequenceOptions& options) {
     if (reader.take({"cycle"})) return set(options.is_cycling, true);
     if (reader.take({"owned", "by"})) return read_owner(reader, options);
     if (!reader.take({"sequence", "name"})) return std::nullopt;
-    options.name = take_relation(reader).value_or("");
+    options.name = joined(take_dotted_names(reader), ".");
     return !options.name.empty();
 }
 

@@ -36,6 +36,18 @@ std::optional<std::string> take_relation(SqlReader& reader) {
     return name;
 }
 
+std::vector<std::string> take_dotted_names(SqlReader& reader, std::size_t kept_count) {
+    std::vector<std::string> names;
+    do {
+        auto name = take_identifier(reader);
+        if (!name) return {};
+        names.push_back(*std::move(name));
+    } while (reader.take_sign('.'));
+    for (const std::string_view qualifier : {"dlog", "public", "main"})
+        if (names.size() > kept_count && names[0] == qualifier) names.erase(names.begin());
+    return names;
+}
+
 std::optional<std::vector<std::string>> take_identifiers(SqlReader& reader) {
     SqlReader ahead = reader;
     if (!ahead.take_sign('(')) return std::nullopt;

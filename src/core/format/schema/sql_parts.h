@@ -16,6 +16,10 @@ namespace dlog::schema {
 [[nodiscard]] std::optional<std::string> take_identifier(SqlReader& reader);
 /// Like `take_identifier`, but skips a `public.` or `dlog.public.` qualifier.
 [[nodiscard]] std::optional<std::string> take_relation(SqlReader& reader);
+/// Consumes `a.b.c`, without the qualifiers of the default schema unless fewer than `kept_count`
+/// names would remain. Returns none for other text.
+[[nodiscard]] std::vector<std::string> take_dotted_names(SqlReader& reader,
+                                                         std::size_t kept_count = 1);
 /// Parses an identifier list such as `(a, b)`.
 [[nodiscard]] std::optional<std::vector<std::string>> take_identifiers(SqlReader& reader);
 /// Parses an optionally signed integer.

@@ -97,7 +97,7 @@ bool is_translatable(const cypher::Query& query, const cypher::Environment& envi
 
 std::unique_ptr<contract::Statement> CypherStatement::prepare(DuckSession& session,
                                                               const duckdb::CallStatement& parsed,
-                                                              const std::string& text) {
+                                                              const ClientSql& sql) {
     const auto& call = parsed.function->Cast<duckdb::FunctionExpression>();
     if (!duckdb::StringUtil::CIEquals(call.function_name, "cypher") || call.children.size() < 2)
         return nullptr;
@@ -118,7 +118,7 @@ std::unique_ptr<contract::Statement> CypherStatement::prepare(DuckSession& sessi
                     has_large_graph(session.context(), constant_text(*call.children[0]));
     });
     if (has_sql && !is_narrow) return nullptr;
-    if (has_sql) statement->sql_ = text;
+    if (has_sql) statement->sql_ = sql;
     statement->graph_ = constant_text(*call.children[0]);
     for (std::size_t i = 2; i < call.children.size(); ++i) {
         const auto& argument = *call.children[i];
@@ -199,7 +199,7 @@ contract::Result<std::unique_ptr<contract::Rows>> CypherStatement::run(
 
 contract::Result<std::unique_ptr<contract::Rows>> CypherStatement::run_as_file(
     contract::FileFormat format, std::span<const std::optional<std::string>> values) {
-    if (sql_.empty()) return Statement::run_as_file(format, values);
+    if (sql_.text.empty()) return Statement::run_as_file(format, values);
     try {
         return in_duckdb().run_as_file(format, values);
     } catch (const std::exception& thrown) {
@@ -230,7 +230,7 @@ std::optional<cypher::Table> CypherStatement::run_once(const cypher::Map& parame
             table = stored.run_narrow(query, world->environment(), graph, ids);
             is_narrow = table.has_value();
             if (!table) continue;
-        } else if (sql_.empty()) {
+        } else if (sql_.text.empty()) {
             table = interpret(query, world->environment(), graph, stored, ids);
         } else {
             return std::nullopt;

@@ -14,6 +14,7 @@
 #include "duck/duckdb.h"
 #include "graphs/cypher/interpreter/interpreter.h"
 #include "graphs/cypher/tree.h"
+#include "session/session.h"
 
 namespace dlog::duck {
 
@@ -25,7 +26,7 @@ class CypherStatement : public contract::Statement {
     /// calls another function. Throws if the query is invalid.
     static std::unique_ptr<contract::Statement> prepare(DuckSession& session,
                                                         const duckdb::CallStatement& parsed,
-                                                        const std::string& text);
+                                                        const ClientSql& sql);
 
     std::string_view tag() const override { return columns_.empty() ? "CALL" : "SELECT"; }
     std::span<const contract::Column> parameters() const override { return parameters_; }
@@ -59,7 +60,7 @@ class CypherStatement : public contract::Statement {
     bool is_writing_ = false;
     std::uint64_t changed_count_ = 0;
     /// The text of the CALL statement if DuckDB can also run it, otherwise empty.
-    std::string sql_;
+    ClientSql sql_;
     std::unique_ptr<contract::Statement> in_duckdb_;  ///< created on first use
 };
 

@@ -468,7 +468,7 @@ void test_valid_periods(duckdb::DataChunk& input, duckdb::ExpressionState& /*sta
 
 std::unique_ptr<contract::Statement> prepare_fact_statement(DuckSession& session,
                                                             const duckdb::CallStatement& statement,
-                                                            const std::string& /*sql*/) {
+                                                            const ClientSql& /*sql*/) {
     const auto& call = statement.function->Cast<duckdb::FunctionExpression>();
     if (call.function_name == kTransact.name)
         return std::make_unique<FactTransaction>(session, FactCall(kTransact, call));

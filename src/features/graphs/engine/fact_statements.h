@@ -14,6 +14,7 @@
 
 #include "contract/engine.h"
 #include "duck/duckdb.h"
+#include "session/session.h"
 
 namespace dlog::duck {
 
@@ -22,7 +23,7 @@ class DuckSession;
 /// Returns null unless the statement calls one of these procedures. Throws on error.
 std::unique_ptr<contract::Statement> prepare_fact_statement(DuckSession& session,
                                                             const duckdb::CallStatement& statement,
-                                                            const std::string& sql);
+                                                            const ClientSql& sql);
 
 /// `facts_valid_at(periods, time)` is true if `periods` is NULL or contains `time`.
 duckdb::ScalarFunction valid_at_function();

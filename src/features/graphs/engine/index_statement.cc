@@ -150,7 +150,7 @@ class IndexStatement : public contract::Statement {
 
 std::unique_ptr<contract::Statement> prepare_index_statement(DuckSession& session,
                                                              const duckdb::CallStatement& statement,
-                                                             const std::string& /*sql*/) {
+                                                             const ClientSql& /*sql*/) {
     const auto& call = statement.function->Cast<duckdb::FunctionExpression>();
     if (!equal_ignoring_case(call.function_name, "cypher") || call.children.size() < 2)
         return nullptr;

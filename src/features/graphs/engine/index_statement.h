@@ -7,6 +7,7 @@
 
 #include "contract/engine.h"
 #include "duck/duckdb.h"
+#include "session/session.h"
 
 namespace dlog::duck {
 
@@ -15,6 +16,6 @@ class DuckSession;
 /// Returns null unless the statement is a CALL of cypher() with CREATE INDEX or DROP INDEX.
 std::unique_ptr<contract::Statement> prepare_index_statement(DuckSession& session,
                                                              const duckdb::CallStatement& statement,
-                                                             const std::string& sql);
+                                                             const ClientSql& sql);
 
 }  // namespace dlog::duck

@@ -209,7 +209,7 @@ std::vector<std::string> constants_of(const duckdb::FunctionExpression& call) {
 
 std::unique_ptr<contract::Statement> prepare_sparql_update(DuckSession& session,
                                                            const duckdb::CallStatement& statement,
-                                                           const std::string& /*sql*/) {
+                                                           const ClientSql& /*sql*/) {
     const auto& call = statement.function->Cast<duckdb::FunctionExpression>();
     const auto arguments = constants_of(call);
     if (call.function_name != kSparqlFunction || arguments.size() != 2) return nullptr;

@@ -7,6 +7,7 @@
 
 #include "contract/engine.h"
 #include "duck/duckdb.h"
+#include "session/session.h"
 
 namespace dlog::duck {
 
@@ -19,6 +20,6 @@ void add_sparql_function(duckdb::DatabaseInstance& database);
 /// Returns null unless the statement calls `sparql` with an update. Throws on error.
 std::unique_ptr<contract::Statement> prepare_sparql_update(DuckSession& session,
                                                            const duckdb::CallStatement& statement,
-                                                           const std::string& sql);
+                                                           const ClientSql& sql);
 
 }  // namespace dlog::duck

@@ -367,7 +367,7 @@ Done retype_temporary(Database& database, const std::string& table, const std::s
 /// precisions, so they are tracked here.
 Done alter_temporary_table(Database& database, const parser::Alter& alter,
                            const std::string& text) {
-    DLOG_TRY(database.ask(text));
+    DLOG_TRY(database.run_as_written(text));
     const std::string& table = alter.name;
     if (const auto* const drop = alter.first<parser::DropColumn>())
         return database.set_temporary_type(table, drop->column, "");

@@ -11,6 +11,7 @@
 #include "contract/log.h"
 #include "schema/indexes.h"
 #include "schema/sequence.h"
+#include "statements/names/binding.h"
 
 namespace dlog::ddl {
 
@@ -69,6 +70,10 @@ class Database {
     /// Runs a statement in the engine. Returns the first result value, which must be text, or
     /// `nullopt` if it is NULL or absent.
     [[nodiscard]] virtual Result<std::optional<std::string>> ask(const std::string& sql) = 0;
+    /// Runs the client's own statement in the engine, which keeps the temporary objects.
+    [[nodiscard]] virtual Done run_as_written(const std::string& text) = 0;
+    /// Parses a stored query or expression. It has no references if it does not parse.
+    [[nodiscard]] virtual names::ReferencingSql references(std::string_view sql) = 0;
     /// Returns the names of a query's columns, without running it.
     [[nodiscard]] virtual Result<std::vector<std::string>> column_names(
         const std::string& query) = 0;

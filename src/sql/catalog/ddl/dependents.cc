@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <ranges>
 #include <set>
 
 #include "base/ascii.h"
@@ -29,71 +28,73 @@ namespace {
 
 using ReferenceForm = names::Reference::Form;
 
-/// Returns the references to the table, the last first, so that edits do not move the others.
-std::vector<names::Reference> references_to(Database& database, std::string_view sql,
-                                            const contract::Topic& table) {
-    auto references = names::find_references(sql);
-    for (names::Reference& each : references)
-        if (each.form == ReferenceForm::kLiteral) each.parts = names::parse_name(each.parts[0]);
-    std::erase_if(references, [&](const names::Reference& each) {
+/// Returns a text with only its references to the table.
+names::ReferencingSql references_to(Database& database, std::string_view sql,
+                                    const contract::Topic& table) {
+    names::ReferencingSql found = database.references(sql);
+    std::erase_if(found.references, [&](const names::Reference& each) {
         const auto& parts = each.parts;
         if (each.kind != names::Kind::kRelation || parts.empty() ||
             each.form > ReferenceForm::kColumn || !equal_ignoring_case(parts.back(), table.name) ||
-            (parts.size() > 1 && names::is_system_schema(parts[parts.size() - 2]) &&
-             parts[parts.size() - 2] != "main"))
+            (parts.size() > 1 && names::is_system_schema(parts[parts.size() - 2])))
             return true;
         // Another topic may differ only in case.
-        const contract::TopicPtr found = database.find(parts.back()).value_or(nullptr);
-        return found == nullptr || found->name != table.name;
+        const contract::TopicPtr topic = database.find(parts.back()).value_or(nullptr);
+        return topic == nullptr || topic->name != table.name;
     });
-    std::ranges::reverse(references);
-    return references;
+    return found;
 }
 
 /// Like `references_to`, for a function.
-std::vector<names::Reference> calls_of(std::string_view sql, const std::string& name) {
-    auto references = names::find_references(sql);
-    std::erase_if(references, [&](const names::Reference& each) {
+names::ReferencingSql calls_of(Database& database, std::string_view sql, const std::string& name) {
+    if (!mentions(sql, name)) return {std::string(sql)};
+    names::ReferencingSql found = database.references(sql);
+    std::erase_if(found.references, [&](const names::Reference& each) {
         return each.kind != names::Kind::kFunction || !equal_ignoring_case(each.parts.back(), name);
     });
-    std::ranges::reverse(references);
-    return references;
+    return found;
 }
 
-std::string with_regclass_renamed(std::string sql, const names::Name& from, const names::Name& to) {
-    const std::string literal =
-        in_quotes(schema::quoted_name(to.schema) + '.' + schema::quoted_name(to.object), '\'');
-    for (const names::Reference& each : names::find_regclass_literals(sql)) {
-        const auto& parts = each.parts;
-        if (!parts.empty() && parts.back() == from.object &&
-            from.schema ==
-                (parts.size() > 1 ? std::string_view(parts[parts.size() - 2]) : names::kPublic))
-            sql.replace(each.begin, each.end - each.begin, literal);
-    }
-    return sql;
+/// Replaces the string of each `'name'::regclass` that `rename` returns another name for.
+std::string with_regclass_replaced(
+    Database& database, const std::string& sql,
+    const std::function<std::optional<std::string>(const names::Parts&)>& rename) {
+    if (!mentions(sql, "regclass")) return sql;
+    return with_references_replaced(database.references(sql), [&](const names::Reference& each) {
+        const bool is_name = each.form == ReferenceForm::kRegclass && !each.parts.empty();
+        return (is_name ? rename(each.parts) : std::nullopt).transform(sql_string);
+    });
 }
 
-std::string with_table_renamed(Database& database, std::string sql, const contract::Topic& table,
-                               const std::string& name) {
+std::string with_regclass_renamed(Database& database, const std::string& sql,
+                                  const names::Name& from, const names::Name& to) {
+    return with_regclass_replaced(database, sql, [&](const names::Parts& parts) {
+        const std::string_view schema = parts.size() > 1 ? parts.end()[-2] : names::kPublic;
+        return parts.back() == from.object && schema == from.schema
+                   ? std::optional(schema::quoted_name(to.schema) + '.' +
+                                   schema::quoted_name(to.object))
+                   : std::nullopt;
+    });
+}
+
+std::string with_table_renamed(Database& database, const std::string& sql,
+                               const contract::Topic& table, const std::string& name) {
     // A common table expression may have the new name.
     const std::string target =
         (mentions(sql, name) && !name.contains('.') ? "public." : "") + schema::quoted_name(name);
-    const auto references = references_to(database, sql, table);
-    std::string rest = sql;
-    for (const names::Reference& each : references)
-        if (each.form != ReferenceForm::kColumn)
-            rest.replace(each.begin, each.end - each.begin, " ");
+    const names::ReferencingSql found = references_to(database, sql, table);
+    const std::string rest = with_references_replaced(found, [](const names::Reference& each) {
+        return each.form == ReferenceForm::kColumn ? std::nullopt : std::optional<std::string>(" ");
+    });
     const bool needs_alias = mentions(rest, table.name) || mentions(rest, name);
-    for (const names::Reference& each : references) {
+    return with_references_replaced(found, [&](const names::Reference& each) {
         const std::string old = schema::quoted_name(each.parts.back());
-        sql.replace(each.begin, each.end - each.begin,
-                    each.form == ReferenceForm::kUnaliased && needs_alias ? target + " AS " + old
-                    : each.form == ReferenceForm::kColumn                 ? old
-                    : each.form == ReferenceForm::kLiteral                ? in_quotes(target, '\'')
-                    : each.form == ReferenceForm::kRawLiteral             ? in_quotes(name, '\'')
-                                                                          : target);
-    }
-    return sql;
+        return each.form == ReferenceForm::kUnaliased && needs_alias ? target + " AS " + old
+               : each.form == ReferenceForm::kColumn                 ? old
+               : each.form == ReferenceForm::kLiteral                ? in_quotes(target, '\'')
+               : each.form == ReferenceForm::kRawLiteral             ? in_quotes(name, '\'')
+                                                                     : target;
+    });
 }
 
 /// Replaces the table by a subquery in which the column has its old name. It lists only the columns
@@ -111,17 +112,15 @@ std::string with_column_renamed(Database& database, const std::string& query,
                            schema::quoted_name(column));
     list.append_range(used);  // the system columns
     if (list.empty()) list.emplace_back("NULL AS unused");
-    std::string sql = query;
-    for (const names::Reference& each : references_to(database, query, table)) {
+    const names::ReferencingSql found = references_to(database, query, table);
+    return with_references_replaced(found, [&](const names::Reference& each) {
         const std::string old = schema::quoted_name(each.parts.back());
         const std::string rows = "(SELECT " + joined(list) + " FROM " +
-                                 query.substr(each.begin, each.end - each.begin) + ')';
-        sql.replace(each.begin, each.end - each.begin,
-                    each.form == ReferenceForm::kUnaliased ? rows + " AS " + old
-                    : each.form == ReferenceForm::kColumn  ? old
-                                                           : rows);
-    }
-    return sql;
+                                 found.text.substr(each.begin, each.end - each.begin) + ')';
+        return each.form == ReferenceForm::kUnaliased ? rows + " AS " + old
+               : each.form == ReferenceForm::kColumn  ? old
+                                                      : rows;
+    });
 }
 
 /// A rename, as its dependents see it.
@@ -243,12 +242,13 @@ Result<StaleViews> follow_table(Database& database, const contract::Topic& table
     const auto concerns = [&](const contract::Topic& view) {
         if (reads_table(view)) return true;
         // Anybody can write such a literal, so it must not block the table's owner.
-        return with_regclass_renamed(view.view, from, to) != view.view &&
+        return with_regclass_renamed(database, view.view, from, to) != view.view &&
                split_name(database, view.name).value_or(names::Name()).database == from.database &&
                database.may_alter(view.name);
     };
     const auto rewrite = [&](const std::string& sql) {
-        return with_regclass_renamed(with_table_renamed(database, sql, table, name), from, to);
+        return with_regclass_renamed(database, with_table_renamed(database, sql, table, name), from,
+                                     to);
     };
     return follow(database, {.table = table,
                              .concerns = concerns,
@@ -284,27 +284,28 @@ Done follow_column(Database& database, const contract::Topic& table,
     return replace_stale_views(database, stale);
 }
 
-Result<std::string> with_regclass_qualified(Database& database, std::string sql) {
-    for (const names::Reference& each : names::find_regclass_literals(sql)) {
-        if (each.parts.size() != 1) continue;
-        DLOG_TRY_ASSIGN(const auto name,
-                        database.ask("SELECT quote_ident(nspname) || '.' || quote_ident(relname) "
-                                     "FROM pg_catalog.pg_class c "
-                                     "JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace WHERE "
-                                     "NOT starts_with(nspname, 'pg_') "
-                                     "AND c.oid = to_regclass(" +
-                                     in_quotes(quoted(each.parts[0]), '\'') + ')'));
-        if (name) sql.replace(each.begin, each.end - each.begin, in_quotes(*name, '\''));
-    }
-    return sql;
+Result<std::string> with_regclass_qualified(Database& database, const std::string& sql) {
+    Done done;
+    std::string qualified = with_regclass_replaced(database, sql, [&](const names::Parts& parts) {
+        if (parts.size() != 1 || !done) return std::optional<std::string>();
+        auto name = database.ask(
+            "SELECT quote_ident(nspname) || '.' || quote_ident(relname) FROM pg_catalog.pg_class c "
+            "JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace "
+            "WHERE NOT starts_with(nspname, 'pg_') AND c.oid = to_regclass(" +
+            sql_string(quoted(parts[0])) + ')');
+        if (!name) done = Failure(name.error());
+        return name.value_or(std::nullopt);
+    });
+    DLOG_TRY(done);
+    return qualified;
 }
 
 Result<std::vector<std::string>> columns_of_relation(Database& database, const std::string& name) {
     return database.column_names("TABLE public." + quoted(name));
 }
 
-bool calls_function(const contract::Topic& view, const std::string& name) {
-    return view.may_depend_on(name) && !calls_of(view.view, name).empty();
+bool calls_function(Database& database, const contract::Topic& view, const std::string& name) {
+    return view.may_depend_on(name) && !calls_of(database, view.view, name).references.empty();
 }
 
 Done rename_function(Database& database, const contract::TopicPtr& function,
@@ -316,11 +317,12 @@ Done rename_function(Database& database, const contract::TopicPtr& function,
     if (other != nullptr)
         return fail(sqlstate::kDuplicateFunction, "function " + quoted(name) + " already exists");
     DLOG_TRY_ASSIGN(const std::string own_name, local_name(database, old));
-    const auto calls_it = [&](const contract::Topic& view) { return calls_function(view, old); };
-    const auto rewrite = [&](std::string sql) {
-        for (const names::Reference& call : calls_of(sql, old))
-            sql.replace(call.begin, call.end - call.begin, quoted(name));
-        return sql;
+    const auto calls_it = [&](const contract::Topic& view) {
+        return calls_function(database, view, old);
+    };
+    const auto rewrite = [&](const std::string& sql) {
+        return with_references_replaced(calls_of(database, sql, old),
+                                        [&](const names::Reference&) { return quoted(name); });
     };
     // A view's columns and aliases may be named after the function.
     const auto keeps_names = [&](auto&) { return local_name(database, name) == own_name; };

@@ -33,12 +33,14 @@ using StaleViews = std::map<std::string, StaleView>;
                                  const std::string& to);
 
 /// Adds the schema to each `'name'::regclass`, so that it does not depend on the reader's path.
-[[nodiscard]] Result<std::string> with_regclass_qualified(Database& database, std::string sql);
+[[nodiscard]] Result<std::string> with_regclass_qualified(Database& database,
+                                                          const std::string& sql);
 
 /// Renames all overloads. A view can follow only a move to another schema. `name` is a full name.
 [[nodiscard]] Done rename_function(Database& database, const contract::TopicPtr& function,
                                    const std::string& name);
-[[nodiscard]] bool calls_function(const contract::Topic& view, const std::string& name);
+[[nodiscard]] bool calls_function(Database& database, const contract::Topic& view,
+                                  const std::string& name);
 
 /// Binds a table or view by its name. Never bind a stored view's text instead: that evaluates the
 /// arguments of its table functions with the session's privileges, and not with its author's.

@@ -124,7 +124,7 @@ Done create_index(Database& database, const parser::CreateIndex& index, const st
             return reject(
                 "a temporary table cannot have an index of method " + quoted(definition.method),
                 "Queries on the table work without it.");
-        DLOG_TRY(database.ask(text));
+        DLOG_TRY(database.run_as_written(text));
         return {};
     }
     DLOG_TRY(check_method(definition.method));

@@ -188,7 +188,7 @@ Done drop_member(Database& database, const TopicPtr& topic) {
     const std::string name = topic->name.substr(0, topic->name.rfind(names::kFunctionEnding));
     DLOG_TRY_ASSIGN(const auto topics, database.topics());
     for (const TopicPtr& view : topics) {
-        if (!view->fields.empty() || !calls_function(*view, name)) continue;
+        if (!view->fields.empty() || !calls_function(database, *view, name)) continue;
         DLOG_TRY_ASSIGN(const TopicPtr present, database.find(view->name));
         // As for tables, a view that the user may not drop remains.
         if (present && drop_view(database, present)) DLOG_TRY(drop_views_of(database, view->name));

@@ -187,17 +187,20 @@ bool is_of_type(const contract::Field& field, const UserType& type) {
         own->labels, [&](const auto& label) { return std::ranges::count(type.labels, label) > 0; });
 }
 
-bool names_type(std::string_view sql, const UserType& type) {
-    return !sql.empty() && std::ranges::any_of(names::find_references(sql), [&](const auto& name) {
-        return name.kind == names::Kind::kType && equal_ignoring_case(name.parts.back(), type.name);
-    });
+bool names_type(Database& database, std::string_view sql, const UserType& type) {
+    return mentions(sql, type.name) &&
+           std::ranges::any_of(database.references(sql).references, [&](const auto& name) {
+               return name.kind == names::Kind::kType &&
+                      equal_ignoring_case(name.parts.back(), type.name);
+           });
 }
 
-bool routine_names_type(const routines::Routine& routine, const UserType& type) {
+bool routine_names_type(Database& database, const routines::Routine& routine,
+                        const UserType& type) {
     std::string casts = "SELECT NULL";
     for (const routines::Parameter& each : routine.parameters) casts += ", NULL::" + each.type;
     if (!routine.result.empty()) casts += ", NULL::" + routine.result;
-    return names_type(casts, type) || names_type(routine.query(), type);
+    return names_type(database, casts, type) || names_type(database, routine.query(), type);
 }
 
 struct Dependent {
@@ -213,14 +216,17 @@ parser::Drop drop_if_exists(parser::ObjectKind kind, std::string name, bool casc
     return {.kind = kind, .is_optional = true, .names = {std::move(name)}, .cascades = cascades};
 }
 
-void add_table_dependents(const Table& table, const UserType& type, std::vector<Dependent>& all) {
+void add_table_dependents(Database& database, const Table& table, const UserType& type,
+                          std::vector<Dependent>& all) {
     const auto alter = [&](parser::Action action) {
         return parser::Alter{
             .is_optional = true, .name = table.name, .actions = {std::move(action)}};
     };
     const std::string of_table = " of table " + quoted(table.name);
     for (const schema::Constraint& rule : table.constraints) {
-        const auto names_it = [&](const std::string& sql) { return names_type(sql, type); };
+        const auto names_it = [&](const std::string& sql) {
+            return names_type(database, sql, type);
+        };
         if (!names_it(rule.condition) && std::ranges::none_of(rule.keys, names_it)) continue;
         all.push_back({"constraint or index " + quoted(rule.name) + of_table,
                        alter(parser::DropConstraint{true, rule.name})});
@@ -231,7 +237,7 @@ void add_table_dependents(const Table& table, const UserType& type, std::vector<
     }
     for (const contract::Field& field : table.fields) {
         const std::string column = "column " + quoted(field.name) + of_table;
-        if (names_type(field.default_value, type))
+        if (names_type(database, field.default_value, type))
             all.push_back({"the default of " + column, alter(parser::SetDefault{field.name})});
         if (is_of_type(field, type))
             all.push_back({column, alter(parser::DropColumn{true, field.name, true}), true});
@@ -254,24 +260,26 @@ Result<std::vector<Dependent>> dependents_of(Database& database, const UserType&
         std::string_view name = topic->name;
         if (const auto other = schema::parse_user_type(topic->name, topic->object)) {
             if (has_it({.name = {}, .type = other->base})) add("domain", kType, true);
-            if (names_type(other->default_value, type)) add("domain", kType);
+            if (names_type(database, other->default_value, type)) add("domain", kType);
         } else if (topic->object_kind() == "function" && name.ends_with(names::kFunctionEnding)) {
             name.remove_suffix(names::kFunctionEnding.size());
             const auto overloads = routines::parse_overloads(topic->object_definition())
                                        .value_or(std::vector<routines::Routine>());
-            const auto count = std::ranges::count_if(
-                overloads, [&](const auto& one) { return routine_names_type(one, type); });
+            const auto count = std::ranges::count_if(overloads, [&](const auto& one) {
+                return routine_names_type(database, one, type);
+            });
             if (count > 0)
                 all.push_back({"function " + quoted(name), std::nullopt, false,
                                count == std::ssize(overloads) ? topic : nullptr});
         } else if (topic->is_live()) {
-            if (names_type(topic->live.query, type) || std::ranges::any_of(topic->fields, has_it))
+            if (names_type(database, topic->live.query, type) ||
+                std::ranges::any_of(topic->fields, has_it))
                 add(topic->is_materialized() ? "materialized view" : "continuous query",
                     topic->is_materialized() ? kMaterializedView : kContinuousQuery);
-        } else if (names_type(topic->view, type)) {
+        } else if (names_type(database, topic->view, type)) {
             add("view", kView);
         } else {
-            add_table_dependents(table_of(topic), type, in_tables);
+            add_table_dependents(database, table_of(topic), type, in_tables);
         }
     }
     all.insert(all.end(), in_tables.begin(), in_tables.end());

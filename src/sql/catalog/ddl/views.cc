@@ -66,9 +66,9 @@ bool resolves_to_column(Database& database, const contract::Topic& view, const s
 
 /// In other sessions, the name of a temporary table would resolve to a different table or none.
 Done check_no_temporary(Database& database, std::string_view query) {
-    for (const names::Reference& table : names::find_references(query))
+    for (const names::Reference& table : database.references(query).references)
         if (table.kind == names::Kind::kRelation &&
-            table.form <= names::Reference::Form::kInserted &&
+            table.form <= names::Reference::Form::kUnaliased &&
             (table.parts.size() == 1 || names::has_temporary_schema(table.parts)) &&
             database.is_temporary(table.parts.back()))
             return reject(
@@ -336,7 +336,7 @@ Done check_is_table(const contract::Topic& topic) {
 Done alter_view(Database& database, const parser::Alter& alter, const std::string& text) {
     const std::string& name = alter.name;
     if (database.is_temporary(name)) {
-        DLOG_TRY(database.ask(text));
+        DLOG_TRY(database.run_as_written(text));
         return {};
     }
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.lock(name));

@@ -17,6 +17,7 @@
 #include "schema/indexes.h"
 #include "schema/live.h"
 #include "schema/names.h"
+#include "statements/live/definition.h"
 #include "statements/names/binding.h"
 #include "statements/parser/fragments.h"
 
@@ -260,6 +261,16 @@ class CatalogMaker {
         }
     }
 
+    /// A materialized view's text has clauses that only DLog's own parser knows.
+    std::string unbound_query(const contract::Topic& topic, const std::string& text,
+                              bool qualifies_public) const {
+        auto definition = topic.is_live() ? live::read_definition(text) : live::Definition();
+        if (!definition || !definition->closes_windows())
+            return catalog_.unbind(text, qualifies_public);
+        definition->query = catalog_.unbind(definition->query, qualifies_public);
+        return live::query_text(*definition);
+    }
+
     Relation& add_topic(const RelationSource& source) {
         const contract::Topic& topic = *source.topic;
         const names::Name name =
@@ -319,8 +330,8 @@ class CatalogMaker {
             relation.options.emplace_back(*topic.declared_rejection
                                               ? "schema.undeclared.members=reject"
                                               : "schema.undeclared.members=keep");
-        relation.query = catalog_.unbind(relation.query);
-        relation.qualified_query = catalog_.unbind(relation.qualified_query, true);
+        relation.query = unbound_query(topic, relation.query, false);
+        relation.qualified_query = unbound_query(topic, relation.qualified_query, true);
         add_columns(relation, source.view_columns    ? *source.view_columns
                               : topic.fields.empty() ? record_fields()
                                                      : topic.fields);
@@ -599,8 +610,9 @@ const Relation* find_system_relation(std::string_view schema, std::string_view n
     return nullptr;
 }
 
-Catalog::Catalog(std::span<const RelationSource> sources, std::string database)
-    : database_(std::move(database)) {
+Catalog::Catalog(std::span<const RelationSource> sources, std::string database,
+                 FindReferences find_references)
+    : database_(std::move(database)), find_references_(find_references) {
     for (const Relation& relation : system_relations()) {
         all_.push_back(&relation);
         by_name_.emplace(std::pair<Oid, std::string_view>(relation.schema, relation.name),
@@ -628,23 +640,26 @@ names::Name Catalog::split(std::string_view topic) const {
     return names::name_of(topic, has_namespace());
 }
 
+names::ReferencingSql Catalog::references(std::string_view sql) const {
+    return find_references_ != nullptr ? find_references_(sql)
+                                       : names::ReferencingSql{std::string(sql)};
+}
+
 std::string Catalog::unbind(std::string_view sql, bool qualifies_public) const {
-    if (sql.empty() || (namespaces_.empty() && objects_.empty())) return std::string(sql);
-    std::string text = names::unbind(sql, has_namespace(), qualifies_public);
-    if (!qualifies_public) return text;
-    const auto references = names::find_references(text);
-    for (auto each = references.rbegin(); each != references.rend(); ++each) {
-        const bool is_function = each->kind == names::Kind::kFunction;
-        if (each->parts.size() != 1 || (!is_function && each->kind != names::Kind::kType)) continue;
+    const bool has_full_names = !namespaces_.empty() && sql.contains('.');
+    const bool has_stored_objects = !namespaces_.empty() || !objects_.empty();
+    if (!has_full_names && !(qualifies_public && has_stored_objects)) return std::string(sql);
+    const auto needs_public = [&](const names::Reference& each) {
+        if (!qualifies_public || each.kind == names::Kind::kRelation) return qualifies_public;
         const auto is_it = [&](const Object& object) {
-            return object.schema == kPublicSchema && object.name == each->parts[0] &&
-                   (object.topic->object_kind() == "function") == is_function;
+            return object.schema == kPublicSchema && object.name == each.parts[0] &&
+                   (object.topic->object_kind() == "function") ==
+                       (each.kind == names::Kind::kFunction);
         };
         // In a created database, a stored object always has its prefix, so this one is built in.
-        if (database_.empty() && std::ranges::any_of(objects_, is_it))
-            text.insert(each->begin, "public.");
-    }
-    return text;
+        return database_.empty() && std::ranges::any_of(objects_, is_it);
+    };
+    return names::unbind(references(sql), has_namespace(), needs_public);
 }
 
 const Relation* Catalog::of_topic(std::string_view topic) const {

@@ -18,6 +18,7 @@
 #include "schema/constraints.h"
 #include "schema/sequence.h"
 #include "schema/user_types.h"
+#include "statements/names/binding.h"
 #include "statements/names/names.h"
 
 namespace dlog::pgcatalog {
@@ -176,11 +177,16 @@ struct Relation {
 /// Returns null if the schema has none of this name.
 [[nodiscard]] const Relation* find_system_relation(std::string_view schema, std::string_view name);
 
+/// Parses a stored query or expression.
+using FindReferences = names::ReferencingSql (*)(std::string_view sql);
+
 /// An immutable snapshot of all relations that are visible to one session.
 class Catalog {
   public:
     /// `database` is as in `Log::database`. `sources` must not have members of other databases.
-    explicit Catalog(std::span<const RelationSource> sources, std::string database = {});
+    /// Without `find_references`, stored SQL appears to have none.
+    explicit Catalog(std::span<const RelationSource> sources, std::string database = {},
+                     FindReferences find_references = nullptr);
     Catalog(const Catalog&) = delete;
     Catalog& operator=(const Catalog&) = delete;
 
@@ -203,6 +209,7 @@ class Catalog {
     [[nodiscard]] std::string_view schema_name(Oid schema) const;
     [[nodiscard]] Oid find_schema(std::string_view name) const;
     [[nodiscard]] names::Name split(std::string_view topic) const;
+    [[nodiscard]] names::ReferencingSql references(std::string_view sql) const;
     /// Replaces the topic names in stored SQL by `schema.object`.
     [[nodiscard]] std::string unbind(std::string_view sql, bool qualifies_public = false) const;
 
@@ -220,6 +227,7 @@ class Catalog {
     [[nodiscard]] names::HasNamespace has_namespace() const;
 
     std::string database_;
+    FindReferences find_references_;
     std::set<std::string> namespaces_;  ///< their topics
     std::vector<Object> databases_;
     std::vector<Object> schemas_;

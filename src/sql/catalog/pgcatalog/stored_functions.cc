@@ -223,7 +223,7 @@ void add_function_dependencies(const Catalog& catalog, Rows& rows) {
         for (const Oid type : types)
             if (type >= kDatabaseOid) rows.add({kProcedures, oid, kTypeTable, type, 0, 'n'});
         if (!routine.is_standard) continue;
-        for (const names::Reference& each : names::find_references(routine.query()))
+        for (const names::Reference& each : catalog.references(routine.query()).references)
             if (each.kind == names::Kind::kRelation && !each.parts.empty())
                 if (const Relation* const table = catalog.of_topic(each.parts.back()))
                     rows.add({kProcedures, oid, kRelationTable, table->oid, 0, 'n'});

@@ -34,6 +34,7 @@
 #include "tables/table_expressions.h"
 #include "tables/written_rows.h"
 #include "translate/dependencies.h"
+#include "translate/scopes/object_names.h"
 #include "translate/statement_rules.h"
 
 namespace dlog::duck {
@@ -59,8 +60,8 @@ class DroppedAtCommit : public TransactionPart {
 
 class SessionDatabase : public ddl::Database {
   public:
-    explicit SessionDatabase(DuckSession& session)
-        : session_(session), context_(session.context()) {}
+    SessionDatabase(DuckSession& session, std::shared_ptr<ClientNames> names)
+        : session_(session), context_(session.context()), names_(std::move(names)) {}
 
     Result<std::vector<TopicPtr>> topics() override {
         return in_transaction([&] { return value_or_raise(transaction().log().topics()); });
@@ -150,6 +151,13 @@ class SessionDatabase : public ddl::Database {
             return first;
         });
     }
+    Done run_as_written(const std::string& text) override {
+        return caught([&] {
+            const auto statement = DuckStatement::prepare(session_, ClientSql{text, names_});
+            value_or_raise(statement->run({}));
+        });
+    }
+    names::ReferencingSql references(std::string_view sql) override { return find_references(sql); }
     Result<std::vector<std::string>> column_names(const std::string& query) override {
         return caught([&] {
             if (context_.IsInterrupted()) throw duckdb::InterruptException();
@@ -370,6 +378,7 @@ class SessionDatabase : public ddl::Database {
 
     DuckSession& session_;
     duckdb::ClientContext& context_;
+    const std::shared_ptr<ClientNames> names_;
     bool has_reported_drop_ = false;
     bool has_awaited_drops_ = false;
     std::optional<std::pair<std::string, schema::Index>> search_index_;
@@ -398,10 +407,10 @@ class DdlStatement : public contract::Statement {
 
 class UntilCommitStatement : public contract::Statement {
   public:
-    UntilCommitStatement(DuckSession& session, std::string table, const std::string& text)
+    UntilCommitStatement(DuckSession& session, std::string table, const ClientSql& sql)
         : session_(session),
           table_(std::move(table)),
-          create_(DuckStatement::prepare(session, text)) {}
+          create_(DuckStatement::prepare(session, sql)) {}
 
     std::string_view tag() const override { return create_->tag(); }
     std::span<const contract::Column> parameters() const override { return create_->parameters(); }
@@ -435,8 +444,8 @@ std::unique_ptr<contract::Statement> prepare_ddl(DuckSession& session, DdlKind k
 }
 
 std::unique_ptr<contract::Statement> prepare_until_commit(DuckSession& session, std::string table,
-                                                          const std::string& text) {
-    return std::make_unique<UntilCommitStatement>(session, std::move(table), text);
+                                                          const ClientSql& sql) {
+    return std::make_unique<UntilCommitStatement>(session, std::move(table), sql);
 }
 
 Done run_ddl(DuckSession& session, const DdlKind& kind, const DdlAction& run) {
@@ -446,7 +455,7 @@ Done run_ddl(DuckSession& session, const DdlKind& kind, const DdlAction& run) {
         session.context().ClearInterrupt();
         std::optional<std::pair<std::string, schema::Index>> search_index;
         run_in_transaction(session, [&] {
-            SessionDatabase database(session);
+            SessionDatabase database(session, kind.names);
             value_or_raise(run(database));
             search_index = database.search_index();
         });

@@ -8,6 +8,7 @@
 
 #include "contract/engine.h"
 #include "ddl/database.h"
+#include "pgcatalog/engine/namespaces/client_names.h"
 
 namespace dlog::duck {
 
@@ -18,6 +19,8 @@ struct DdlKind {
     std::string tag;
     /// If true, the statement is rejected in a read-only transaction.
     bool is_writing = true;
+    /// For `Database::run_as_written`.
+    std::shared_ptr<ClientNames> names = nullptr;
 };
 
 /// It may also throw.
@@ -28,8 +31,8 @@ ddl::Done run_ddl(DuckSession& session, const DdlKind& kind, const DdlAction& ru
 /// Returns a statement that calls `run_ddl` for each execution.
 std::unique_ptr<contract::Statement> prepare_ddl(DuckSession& session, DdlKind kind, DdlAction run);
 
-/// Prepares `text`, a CREATE TEMP TABLE ... AS whose table is dropped at COMMIT. Throws.
+/// Prepares a CREATE TEMP TABLE ... AS whose table is dropped at COMMIT. Throws.
 std::unique_ptr<contract::Statement> prepare_until_commit(DuckSession& session, std::string table,
-                                                          const std::string& text);
+                                                          const ClientSql& sql);
 
 }  // namespace dlog::duck

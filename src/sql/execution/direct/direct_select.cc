@@ -149,7 +149,7 @@ class DirectPlans : public duckdb::ClientContextState {
         now.settings = settings_of(context);
         const pgtypes::Style style = style_of(context);
         now.input_styles = {style.order, style.intervals};
-        const auto known = plans_.find(select.text);
+        const auto known = plans_.find(select.key);
         // The log replaces a `Topic` object after each change of definitions or privileges.
         if (known != plans_.end() && known->second.topics == now.topics &&
             std::ranges::equal(known->second.settings, now.settings, is_same_setting) &&
@@ -166,7 +166,7 @@ class DirectPlans : public duckdb::ClientContextState {
         if (now.plan && !std::ranges::equal(now.plan->tables, now.topics, {}, &DirectTable::topic))
             now.plan.reset();
         if (plans_.size() >= kDirectPlansMax) evict();
-        return plans_.insert_or_assign(select.text, std::move(now)).first->second;
+        return plans_.insert_or_assign(select.key, std::move(now)).first->second;
     }
 
   private:
@@ -275,7 +275,7 @@ std::optional<DirectResult> DirectSelect::run(ClientContext& context,
 
 std::unique_ptr<DirectStatement> recognize_select(const DescribedSelect& select) {
     if (select.parsed.type != duckdb::StatementType::SELECT_STATEMENT ||
-        select.text.size() > kDirectTextMax)
+        select.key.size() > kDirectTextMax)
         return nullptr;
     const duckdb::QueryNode& query = *select.parsed.Cast<duckdb::SelectStatement>().node;
     if (query.type != duckdb::QueryNodeType::SELECT_NODE || !query.cte_map.map.empty())

@@ -12,7 +12,8 @@ namespace dlog::duck {
 
 /// A prepared statement, as it was described to the client.
 struct DescribedSelect {
-    const std::string& text;
+    /// Its text, and the meaning of its names.
+    const std::string& key;
     const duckdb::SQLStatement& parsed;
     const std::vector<duckdb::LogicalType>& parameter_types;
     const duckdb::vector<duckdb::LogicalType>& column_types;

@@ -26,17 +26,18 @@ struct OwnStatementPreparer {
 
     DuckSession& session;
     const std::shared_ptr<const parser::Statement>& statement;
-    const std::string& sql;
+    const ClientSql& sql;
 
     Prepared operator()(const parser::Definition& definition) const {
         const auto* const maintain = std::get_if<parser::Maintain>(&definition);
         const bool is_writing = maintain != nullptr
                                     ? maintain->is_writing
                                     : !std::holds_alternative<parser::SetConstraints>(definition);
-        return prepare_ddl(session, {statement->tag, is_writing},
-                           [owner = statement, &definition, text = sql](ddl::Database& database) {
-                               return ddl::run(database, definition, text);
-                           });
+        return prepare_ddl(
+            session, {statement->tag, is_writing, sql.names},
+            [owner = statement, &definition, text = sql.text](ddl::Database& database) {
+                return ddl::run(database, definition, text);
+            });
     }
     Prepared operator()(const parser::CreateExternal& created) const {
         return prepare_ddl(
@@ -90,7 +91,7 @@ struct OwnStatementPreparer {
 
 std::unique_ptr<contract::Statement> prepare_own_statement(
     DuckSession& session, const std::shared_ptr<const parser::Statement>& statement,
-    const std::string& sql) {
+    const ClientSql& sql) {
     return std::visit(OwnStatementPreparer{session, statement, sql}, statement->body);
 }
 

@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "pgcatalog/engine/namespaces/client_names.h"
 #include "session/session.h"
 
 namespace dlog::duck {
@@ -11,6 +12,6 @@ namespace dlog::duck {
 /// Implements `StatementHandlers::for_own`.
 std::unique_ptr<contract::Statement> prepare_own_statement(
     DuckSession& session, const std::shared_ptr<const parser::Statement>& statement,
-    const std::string& sql);
+    const ClientSql& sql);
 
 }  // namespace dlog::duck

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <set>
 #include <utility>
 
 #include <duckdb/function/table_macro_function.hpp>
@@ -19,23 +18,18 @@
 #include <duckdb/parser/tableref/table_function_ref.hpp>
 
 #include "base/ascii.h"
-#include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
-#include "duck/types/literals.h"
 #include "operators/ctid.h"
-#include "pgcatalog/engine/namespaces/session_scope.h"
+#include "pgcatalog/engine/namespaces/client_names.h"
 #include "pgcatalog/engine/pg_catalog.h"
 #include "pgcatalog/engine/session_catalog.h"
 #include "session/known_relations.h"
 #include "statements/parser/fragments.h"
-#include "statements/parser/lock_clauses.h"
 #include "tables/transaction.h"
 #include "translate/column_names.h"
 #include "translate/operand_types.h"
-#include "translate/parsing.h"
-#include "translate/postgres_sql.h"
 #include "translate/replaced_functions.h"
 #include "translate/usertypes/type_lookup.h"
 
@@ -170,20 +164,23 @@ const ParsedExpression& selected_value(const ParsedExpression& expression) {
     return *query.Cast<duckdb::SelectNode>().select_list.at(0);
 }
 
-/// DuckDB's parser drops the alias of an INSERT's target unless the statement has ON CONFLICT.
-void restore_insert_alias(duckdb::SQLStatement& statement, std::string_view text) {
+duckdb::InsertStatement* insert_of(duckdb::SQLStatement& statement) {
     if (statement.type == duckdb::StatementType::EXPLAIN_STATEMENT)
-        return restore_insert_alias(*statement.Cast<duckdb::ExplainStatement>().stmt, text);
+        return insert_of(*statement.Cast<duckdb::ExplainStatement>().stmt);
     if (statement.type == duckdb::StatementType::PREPARE_STATEMENT)
-        return restore_insert_alias(*statement.Cast<duckdb::PrepareStatement>().statement, text);
-    if (statement.type != duckdb::StatementType::INSERT_STATEMENT) return;
-    auto& insert = statement.Cast<duckdb::InsertStatement>();
-    if (insert.table_ref || insert.returning_list.empty()) return;
-    const auto alias = parser::insert_alias(text);
-    if (!alias) return;
+        return insert_of(*statement.Cast<duckdb::PrepareStatement>().statement);
+    return statement.type == duckdb::StatementType::INSERT_STATEMENT
+               ? &statement.Cast<duckdb::InsertStatement>()
+               : nullptr;
+}
+
+/// DuckDB's parser drops the alias of an INSERT's target unless the statement has ON CONFLICT.
+void restore_insert_alias(duckdb::InsertStatement& insert, std::string_view text) {
     auto target = duckdb::make_uniq<duckdb::BaseTableRef>();
+    target->catalog_name = insert.catalog;
+    target->schema_name = insert.schema;
     target->table_name = insert.table;
-    target->alias = *alias;
+    target->alias = parser::insert_alias(text).value_or("");
     insert.table_ref = std::move(target);
 }
 
@@ -353,42 +350,14 @@ class Resolver {
 
 }  // namespace
 
-void check_tables_bound(duckdb::ClientContext& context, std::string_view text) {
-    const SessionScope scope(context);
-    // In a created database, the catalog finds no table under a name that is not bound.
-    if (!scope.database.empty()) return;
-    std::vector<std::string> schemas = scope.schemas();
-    std::erase_if(schemas, names::is_system_schema);
-    if (schemas.size() == 1 && schemas[0] == names::kPublic) return;
-    duckdb::Parser parser;
-    try {
-        parse_with_keyword_retry(
-            parser,
-            PostgresSql(value_or_raise(parser::mark_lock_clauses(normalized(text)))).for_parser());
-    } catch (const std::exception&) {
-        return;  // The statement is one of DLog's own, or fails later.
-    }
-    std::set<std::string> tables;
-    StatementWalk walk;
-    walk.at_table = [&](const TableTree& ref) {
-        if (ref->type != TableReferenceType::BASE_TABLE) return;
-        const auto& table = ref->Cast<duckdb::BaseTableRef>();
-        if (table.schema_name.empty() && !walk.is_cte_reference(table))
-            tables.insert(table.table_name);
-    };
-    for (const auto& statement : parser.statements) walk.visit(*statement);
-    for (const std::string& table : tables) {
-        const auto name = scope.resolve(names::Kind::kRelation, {&table, 1});
-        if (name && (!*name || equal_ignoring_case(names::topic_of(**name), table))) continue;
-        if (value_or_raise(log_of(context).find(table)))
-            reject("cannot apply search_path to the table \"" + table + "\" in this statement",
-                   "Use double quotes for the keywords that are names in it.");
-    }
-}
-
 void resolve_names(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
-                   SqlOrigin origin) {
-    restore_insert_alias(statement, statement.query);
+                   SqlOrigin origin, ClientNames* names) {
+    // RETURNING needs the target's alias, which it may also get with its full name.
+    duckdb::InsertStatement* const insert = insert_of(statement);
+    const bool lacks_target = insert && !insert->table_ref && !insert->returning_list.empty();
+    if (lacks_target) restore_insert_alias(*insert, statement.query);
+    if (names != nullptr) names->bind(statement);
+    if (lacks_target && insert->table_ref->alias.empty()) insert->table_ref.reset();
     if (origin != SqlOrigin::kEngine)
         resolve_columns(statement, relations_of(context, origin == SqlOrigin::kStored));
     Resolver(context).resolve(statement);

@@ -8,6 +8,8 @@
 
 namespace dlog::duck {
 
+class ClientNames;
+
 /// The tag of a table macro whose only column is named by the alias of the call.
 inline constexpr const char* kColumnTakesAlias = "column_takes_alias";
 
@@ -17,7 +19,8 @@ enum class SqlOrigin : std::uint8_t {
     kEngine,  ///< generated for DuckDB's rules
 };
 
-/// Resolves the columns of a fresh parse tree (translate/scopes), and rewrites it to support:
+/// Resolves the columns of a fresh parse tree (translate/scopes), and with `names` its objects. It
+/// also rewrites the tree to support:
 ///
 /// - Schema-qualified columns, functions and tables: `public.t.c`, `pg_temp.t`.
 /// - A scalar function in FROM, and `unnest` of several lists in FROM.
@@ -25,11 +28,6 @@ enum class SqlOrigin : std::uint8_t {
 /// - The system columns of catalog tables, and their vector types, whose subscripts start at 0.
 /// - `ctid` (`ctid.h`).
 void resolve_names(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
-                   SqlOrigin origin);
-
-/// Names are bound by a token scanner (statements/names/binding.h). Throws 0A000 if DuckDB's parser
-/// finds a table in the bound `text` that the scanner has missed, and that would be read from
-/// `public` although the search path says otherwise.
-void check_tables_bound(duckdb::ClientContext& context, std::string_view text);
+                   SqlOrigin origin, ClientNames* names = nullptr);
 
 }  // namespace dlog::duck

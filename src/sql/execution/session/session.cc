@@ -14,7 +14,6 @@
 #include "duck/types/literals.h"
 #include "pgcatalog/engine/namespaces/bound_statement.h"
 #include "rowstore/row_store.h"
-#include "session/postgres_names.h"
 #include "session/statement.h"
 #include "session/transaction_block.h"
 #include "statements/parser/error_positions.h"
@@ -32,7 +31,8 @@ namespace {
 
 /// Returns null unless the statement is a CALL of a function.
 duckdb::unique_ptr<duckdb::CallStatement> parse_call(duckdb::ClientContext& context,
-                                                     const std::string& text) {
+                                                     const ClientSql& sql) {
+    const std::string& text = sql.text;
     if (!starts_with_keywords(text, {"call"})) return nullptr;
     duckdb::Parser parser(context.GetParserOptions());
     parse_with_keyword_retry(parser, text);
@@ -43,7 +43,8 @@ duckdb::unique_ptr<duckdb::CallStatement> parse_call(duckdb::ClientContext& cont
         std::move(parser.statements[0]));
     // DuckDB parses some function names as operators, as in CALL ifnull(1, 2).
     if (call->function->GetExpressionClass() != duckdb::ExpressionClass::FUNCTION) return nullptr;
-    // With another schema, it is a stored function, and its arguments have not been bound as names.
+    call->query = text;
+    if (sql.names) sql.names->bind(*call);
     const std::string& schema = call->function->Cast<duckdb::FunctionExpression>().schema;
     if (!schema.empty() && schema != DEFAULT_SCHEMA && schema != "pg_catalog") return nullptr;
     ExpansionMeter().add(*call->function);
@@ -108,35 +109,27 @@ Result<std::unique_ptr<contract::Statement>> DuckSession::prepare(std::string_vi
     // A cancel request that arrived after the previous statement ended must not affect this one.
     context().ClearInterrupt();
     const auto create_type = parser::guarded_create_type(text);
-    const auto prepare_checked = [this](std::string_view sql) {
-        auto statement = prepare_resolved(sql);
-        try {
-            if (statement && mentions_any(sql, {"from", "table"}))
-                check_tables_bound(context(), sql);
-        } catch (const std::exception& thrown) {
-            note_failure();
-            statement = std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
-        }
-        return statement;
-    };
     return prepare_bound(context(), create_type ? *create_type : text,
-                         {.prepare = prepare_checked,
+                         {.prepare = [this](const ClientSql& sql) { return prepare_once(sql); },
                           .expect_no_failure = [this] { expect_no_failure(); },
                           .note_failure = [this] { note_failure(); }});
 }
 
-Result<std::unique_ptr<contract::Statement>> DuckSession::prepare_resolved(std::string_view text) {
+Result<std::unique_ptr<contract::Statement>> DuckSession::prepare_once(const ClientSql& written) {
+    const std::string& text = written.text;
     try {
-        if (auto control = prepare_transaction_statement(*this, text)) return control;
+        if (auto control = prepare_transaction_statement(*this, text, written.names.get()))
+            return control;
         if (!state_->statement.is_running) block_->expire_definitions();
         // Rewrite first, because DuckDB's parser would reject or misread the original text.
-        const std::string sql = value_or_raise(parser::mark_lock_clauses(normalized(text)));
-        reject_long_numbers(sql);
+        const ClientSql sql{value_or_raise(parser::mark_lock_clauses(normalized(text))),
+                            written.names};
+        reject_long_numbers(sql.text);
         handlers_.reset_limits(context());
-        auto own = parser::parse(sql);
+        auto own = parser::parse(sql.text, sql.names.get());
         if (!own) {
             note_failure();
-            own.error().position = parser::original_position(text, sql, own.error().position);
+            own.error().position = parser::original_position(text, sql.text, own.error().position);
             return std::unexpected(std::move(own).error());
         }
         if (*own) {

@@ -13,6 +13,7 @@
 #include "contract/engine.h"
 #include "direct/direct_statement.h"
 #include "duck/duckdb.h"
+#include "pgcatalog/engine/namespaces/client_names.h"
 #include "tables/transaction.h"
 
 namespace dlog::parser {
@@ -34,9 +35,9 @@ struct StatementHandlers {
     void (*reset_limits)(duckdb::ClientContext& context);
     /// For the statements that DLog's own parser recognizes.
     Prepared (*for_own)(DuckSession&, const std::shared_ptr<const parser::Statement>&,
-                        const std::string& sql);
+                        const ClientSql& sql);
     /// Tried in order for a CALL, which is parsed once for all handlers.
-    std::vector<Prepared (*)(DuckSession&, const duckdb::CallStatement&, const std::string& sql)>
+    std::vector<Prepared (*)(DuckSession&, const duckdb::CallStatement&, const ClientSql& sql)>
         for_call = {};
     /// Implements `ddl::Database::replace_view_query`. Throws.
     void (*replace_view_query)(DuckSession&, ddl::Database&, const contract::TopicPtr& view,
@@ -97,10 +98,11 @@ class DuckSession : public contract::Session {
     void expect_no_failure() const;
     /// Throws 25006 if the transaction, or the session outside a transaction, is read-only.
     void expect_writable(const std::string& command) const;
-    /// Prepares a statement whose names are bound.
-    contract::Result<std::unique_ptr<contract::Statement>> prepare_resolved(std::string_view text);
 
   private:
+    /// Prepares it for the present meaning of its names.
+    contract::Result<std::unique_ptr<contract::Statement>> prepare_once(const ClientSql& written);
+
     const StatementHandlers& handlers_;
     std::shared_ptr<duckdb::DuckDB> database_;
     duckdb::Connection connection_;

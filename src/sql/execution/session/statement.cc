@@ -237,8 +237,9 @@ bool is_same_column(const contract::Column& first, const contract::Column& secon
 DuckStatement::DuckStatement(DuckSession& session) : session_(session) {}
 DuckStatement::~DuckStatement() = default;
 
-std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, const std::string& text,
-                                                      Author author) {
+std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session,
+                                                      const ClientSql& written, Author author) {
+    const std::string& text = written.text;
     auto& context = session.context();
     duckdb::Parser parser(context.GetParserOptions());
     const PostgresSql sql(text);
@@ -254,9 +255,11 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
 
     std::unique_ptr<DuckStatement> statement(new DuckStatement(session));
     statement->text_ = text;
+    statement->names_ = written.names;
     statement->tag_ = tag_of(*parser.statements[0]);
     resolve_names(context, *parser.statements[0],
-                  author == Author::kUser ? SqlOrigin::kClient : SqlOrigin::kEngine);
+                  author == Author::kUser ? SqlOrigin::kClient : SqlOrigin::kEngine,
+                  written.names.get());
     if (author == Author::kUser) sql.translate(*parser.statements[0]);
     if (!is_transaction) {
         check_temporary_objects(context, *parser.statements[0]);
@@ -277,10 +280,12 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
     if (!is_transaction) statement->plan();
     declare_parameters(statement->parameters_, *statement->parsed_);
     if (!statement->has_locking_clause_ &&
-        columns_without_length(statement->columns_, statement->column_types_).empty())
+        columns_without_length(statement->columns_, statement->column_types_).empty()) {
+        statement->plan_key_ = text + '\0' + (written.names ? written.names->fingerprint() : "");
         statement->direct_ =
-            recognize_select({statement->text_, *statement->parsed_, statement->parameter_types_,
-                              statement->column_types_});
+            recognize_select({statement->plan_key_, *statement->parsed_,
+                              statement->parameter_types_, statement->column_types_});
+    }
     return statement;
 }
 
@@ -669,7 +674,7 @@ void DuckStatement::expect_same_columns() {
 }
 
 std::unique_ptr<DuckStatement> DuckStatement::prepared_again() {
-    auto again = prepare(session_, text_);
+    auto again = prepare(session_, ClientSql{text_, names_});
     if (!std::ranges::equal(again->columns_, columns_, is_same_column))
         // PostgreSQL's exact message: drivers match it and prepare the statement again.
         raise(sqlstate::kFeatureNotSupported, "cached plan must not change result type",

@@ -11,6 +11,7 @@
 
 #include "contract/engine.h"
 #include "duck/duckdb.h"
+#include "pgcatalog/engine/namespaces/client_names.h"
 #include "session/windows.h"
 
 namespace dlog::duck {
@@ -37,8 +38,13 @@ class DuckStatement : public contract::Statement {
     enum class Author : std::uint8_t { kUser, kEngine };
 
     /// Throws DuckDB's exceptions.
-    static std::unique_ptr<DuckStatement> prepare(DuckSession& session, const std::string& text,
+    static std::unique_ptr<DuckStatement> prepare(DuckSession& session, const ClientSql& written,
                                                   Author author = Author::kUser);
+    /// For a text that has full names.
+    static std::unique_ptr<DuckStatement> prepare(DuckSession& session, const std::string& text,
+                                                  Author author = Author::kUser) {
+        return prepare(session, ClientSql{text}, author);
+    }
 
     ~DuckStatement() override;
 
@@ -110,6 +116,9 @@ class DuckStatement : public contract::Statement {
 
     DuckSession& session_;
     std::string text_;
+    std::shared_ptr<ClientNames> names_;
+    /// Identifies the statement among those of the session, for `direct_`.
+    std::string plan_key_;
     duckdb::unique_ptr<duckdb::SQLStatement> parsed_;
     /// Null if only DuckDB can run the statement.
     std::unique_ptr<DirectStatement> direct_;

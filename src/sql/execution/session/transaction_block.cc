@@ -478,8 +478,9 @@ void TransactionBlock::lock_tables(const TransactionCommand& command) {
 }
 
 std::unique_ptr<contract::Statement> prepare_transaction_statement(DuckSession& session,
-                                                                   std::string_view text) {
-    auto command = value_or_raise(parser::parse_transaction_command(text));
+                                                                   std::string_view text,
+                                                                   parser::NameSource* names) {
+    auto command = value_or_raise(parser::parse_transaction_command(text, names));
     if (!command) return nullptr;
     return std::make_unique<TransactionStatement>(session, *std::move(command));
 }

@@ -14,6 +14,7 @@
 #include "contract/transaction_command.h"
 #include "duck/duckdb.h"
 #include "duck/transaction_hooks.h"
+#include "statements/parser/name_source.h"
 
 namespace dlog::duck {
 
@@ -100,6 +101,7 @@ class TransactionBlock final : public TransactionControl {
 
 /// Returns null unless the text is a `TransactionCommand`. Throws on error.
 std::unique_ptr<contract::Statement> prepare_transaction_statement(DuckSession& session,
-                                                                   std::string_view text);
+                                                                   std::string_view text,
+                                                                   parser::NameSource* names);
 
 }  // namespace dlog::duck

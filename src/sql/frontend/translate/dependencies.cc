@@ -111,7 +111,7 @@ struct ViewReferences {
         if (from.type == duckdb::TableReferenceType::JOIN)
             for (const std::string& name : from.Cast<duckdb::JoinRef>().using_columns)
                 add_path({name});
-        // The walk does not enter the clauses of PIVOT, which may name any column.
+        // PIVOT groups by all columns that it does not name.
         if (from.type == duckdb::TableReferenceType::PIVOT) add_path({column});
         if (from.type != duckdb::TableReferenceType::BASE_TABLE) {
             if (equal_ignoring_case(table_argument(from), table)) own.insert(table);

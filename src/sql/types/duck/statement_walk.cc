@@ -15,7 +15,6 @@
 #include <duckdb/parser/statement/update_statement.hpp>
 #include <duckdb/parser/tableref/expressionlistref.hpp>
 #include <duckdb/parser/tableref/joinref.hpp>
-#include <duckdb/parser/tableref/pivotref.hpp>
 #include <duckdb/parser/tableref/showref.hpp>
 #include <duckdb/parser/tableref/subqueryref.hpp>
 #include <duckdb/parser/tableref/table_function_ref.hpp>
@@ -52,7 +51,10 @@ void StatementWalk::visit_change(duckdb::SQLStatement& statement) {
         auto& insert = statement.Cast<duckdb::InsertStatement>();
         visit(insert.cte_map);
         if (insert.select_statement) visit(*insert.select_statement->node);
-        if (insert.on_conflict_info) visit(insert.on_conflict_info->set_info.get());
+        if (insert.on_conflict_info) {
+            visit(insert.on_conflict_info->condition);
+            visit(insert.on_conflict_info->set_info.get());
+        }
         visit(insert.returning_list);
     } else if (statement.type == StatementType::UPDATE_STATEMENT) {
         auto& update = statement.Cast<duckdb::UpdateStatement>();
@@ -132,11 +134,24 @@ void StatementWalk::visit(TablePtr& table) {
     } else if (table->type == TableReferenceType::EXPRESSION_LIST) {
         for (auto& row : table->Cast<duckdb::ExpressionListRef>().values) visit(row);
     } else if (table->type == TableReferenceType::PIVOT) {
-        visit(table->Cast<duckdb::PivotRef>().source);
+        visit_pivot(table->Cast<duckdb::PivotRef>());
+    } else if (table->type == TableReferenceType::BASE_TABLE) {
+        if (const auto& at = table->Cast<duckdb::BaseTableRef>().at_clause)
+            visit(at->ExpressionMutable());
     } else if (table->type == TableReferenceType::SHOW_REF) {
         if (const auto& query = table->Cast<duckdb::ShowRef>().query) visit(*query);
     }
     if (at_table) at_table(table);
+}
+
+void StatementWalk::visit_pivot(duckdb::PivotRef& pivot) {
+    visit(pivot.source);
+    visit(pivot.aggregates);
+    for (duckdb::PivotColumn& column : pivot.pivots) {
+        visit(column.pivot_expressions);
+        for (duckdb::PivotColumnEntry& entry : column.entries) visit(entry.expr);
+        if (column.subquery) visit(*column.subquery);
+    }
 }
 
 void StatementWalk::visit(duckdb::UpdateSetInfo* assigned) {
@@ -158,8 +173,9 @@ void StatementWalk::visit(ExpressionPtr& expression) {
     if (at_expression) at_expression(expression);
 }
 
-bool StatementWalk::is_cte_reference(const duckdb::BaseTableRef& table) const {
-    return table.schema_name.empty() && with_names_.contains(table.table_name);
+const std::string* StatementWalk::with_query_of(const duckdb::BaseTableRef& table) const {
+    const auto found = with_names_.find(table.table_name);
+    return table.schema_name.empty() && found != with_names_.end() ? &*found : nullptr;
 }
 
 }  // namespace dlog::duck

@@ -6,6 +6,7 @@
 
 #include <duckdb/parser/query_node/select_node.hpp>
 #include <duckdb/parser/tableref/basetableref.hpp>
+#include <duckdb/parser/tableref/pivotref.hpp>
 
 #include "duck/duckdb.h"
 
@@ -24,17 +25,21 @@ class StatementWalk {
     std::function<void(duckdb::SelectNode&)> at_select = {};
 
     void visit(duckdb::SQLStatement& statement);
+    void visit(duckdb::QueryNode& query);
     void visit(ExpressionPtr& expression);
 
-    /// Whether a WITH in the current scope defines this table.
-    [[nodiscard]] bool is_cte_reference(const duckdb::BaseTableRef& table) const;
+    /// Returns the name of the WITH query in the current scope that defines this table, or null.
+    [[nodiscard]] const std::string* with_query_of(const duckdb::BaseTableRef& table) const;
+    [[nodiscard]] bool is_cte_reference(const duckdb::BaseTableRef& table) const {
+        return with_query_of(table) != nullptr;
+    }
 
   private:
-    void visit(duckdb::QueryNode& query);
     void visit(duckdb::CommonTableExpressionMap& with);
     void visit(TablePtr& table);
     void visit(duckdb::vector<ExpressionPtr>& expressions);
     void visit(duckdb::UpdateSetInfo* assigned);
+    void visit_pivot(duckdb::PivotRef& pivot);
     void visit_created(duckdb::CreateInfo& info);
     void visit_change(duckdb::SQLStatement& statement);
 

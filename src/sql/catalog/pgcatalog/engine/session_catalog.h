@@ -8,6 +8,7 @@
 
 #include "duck/duckdb.h"
 #include "pgcatalog/catalog.h"
+#include "translate/scopes/object_names.h"
 
 namespace dlog::duck {
 
@@ -15,7 +16,7 @@ namespace dlog::duck {
 class SessionCatalog {
   public:
     SessionCatalog(std::vector<pgcatalog::RelationSource> sources, std::string database)
-        : sources_(std::move(sources)), catalog_(sources_, std::move(database)) {}
+        : sources_(std::move(sources)), catalog_(sources_, std::move(database), find_references) {}
 
     /// Returns the session's catalog. The topic list is fetched at most once per statement.
     static std::shared_ptr<SessionCatalog> of(duckdb::ClientContext& context);

@@ -195,7 +195,8 @@ class FunctionChange {
         const bool has_overload =
             value_or_raise(database_.find(name + std::string(names::kFunctionEnding))) != nullptr;
         for (const contract::TopicPtr& view : value_or_raise(database_.topics())) {
-            if (!ddl::calls_function(*view, name) || !value_or_raise(database_.find(view->name)) ||
+            if (!ddl::calls_function(database_, *view, name) ||
+                !value_or_raise(database_.find(view->name)) ||
                 (has_overload && ddl::columns_of_relation(database_, view->name)))
                 continue;
             if (!cascades)

@@ -126,8 +126,8 @@ bool has_on_conflict(const WithPart& part) {
 
 class WithStatement : public contract::Statement {
   public:
-    WithStatement(DuckSession& session, std::string text, const parser::WithWrites& clause)
-        : session_(session), text_(std::move(text)) {
+    WithStatement(DuckSession& session, const ClientSql& sql, const parser::WithWrites& clause)
+        : session_(session), text_(sql.text), names_(sql.names) {
         const PartsScope scope(session.context(), parts_);
         for (std::size_t i = 0; i <= clause.queries.size(); ++i) add_part(clause, i);
         for (std::size_t i = parts_.size(); i-- > 0;)
@@ -206,7 +206,7 @@ class WithStatement : public contract::Statement {
     std::unique_ptr<DuckStatement> prepare_part(const std::string& text) {
         std::unique_ptr<DuckStatement> statement;
         try {
-            statement = DuckStatement::prepare(session_, text);
+            statement = DuckStatement::prepare(session_, ClientSql{text, names_});
         } catch (const std::exception& thrown) {
             contract::Error error = error_from(duckdb::ErrorData(thrown), {});
             error.position = 0;
@@ -298,6 +298,7 @@ class WithStatement : public contract::Statement {
 
     DuckSession& session_;
     const std::string text_;
+    const std::shared_ptr<ClientNames> names_;
     /// The WITH queries in order, then the main statement.
     std::vector<WithPart> parts_;
     std::vector<contract::Column> parameters_;
@@ -307,11 +308,11 @@ class WithStatement : public contract::Statement {
 
 std::unique_ptr<contract::Statement> prepare_with_writes(DuckSession& session,
                                                          const parser::WithWrites& clause,
-                                                         const std::string& text) {
+                                                         const ClientSql& sql) {
     if (clause.queries.size() > kWithQueriesMax)
         raise(sqlstate::kProgramLimitExceeded, "a WITH clause that writes can have at most " +
                                                    std::to_string(kWithQueriesMax) + " queries");
-    return std::make_unique<WithStatement>(session, text, clause);
+    return std::make_unique<WithStatement>(session, sql, clause);
 }
 
 void add_with_rows_function(duckdb::DatabaseInstance& database) {

@@ -14,6 +14,7 @@
 
 #include "contract/engine.h"
 #include "duck/duckdb.h"
+#include "pgcatalog/engine/namespaces/client_names.h"
 #include "statements/parser/commands.h"
 
 namespace dlog::duck {
@@ -23,7 +24,7 @@ class DuckSession;
 /// Throws.
 std::unique_ptr<contract::Statement> prepare_with_writes(DuckSession& session,
                                                          const parser::WithWrites& clause,
-                                                         const std::string& text);
+                                                         const ClientSql& sql);
 
 void add_with_rows_function(duckdb::DatabaseInstance& database);
 

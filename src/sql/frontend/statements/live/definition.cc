@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/joined.h"
 #include "base/quotes.h"
 #include "base/result.h"
 #include "base/sql_reader.h"
@@ -51,7 +52,7 @@ contract::Result<Definition> read_definition(std::string_view text) {
     while (!reader.is_at_end()) {
         const SqlToken token = reader.peek();
         if (depth == 0 && definition.target.empty() && reader.take({"into"})) {
-            definition.target = schema::take_relation(reader).value_or("");
+            definition.target = joined(schema::take_dotted_names(reader), ".");
             if (definition.target.empty()) return no_syntax("INTO needs a topic's name", "");
             copy.cut();
         } else if (SqlReader ahead = reader; depth == 0 && (reader.take({"emit", "changes"}) ||

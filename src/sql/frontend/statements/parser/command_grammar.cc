@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/joined.h"
 #include "base/quotes.h"
 #include "base/text.h"
 #include "contract/copied_rows.h"
@@ -72,7 +73,37 @@ bool read_external_clause(Tokens& tokens, CreateExternal& table) {
     return true;
 }
 
+// ---- Functions
+
+void bind_parameters(Tokens& tokens, std::vector<routines::Parameter>& parameters) {
+    for (routines::Parameter& each : parameters) {
+        each.type = tokens.with_full_name(each.type, names::Kind::kType);
+        each.default_value = tokens.stored(each.default_value);
+    }
+}
+
+void bind_routine(Tokens& tokens, routines::Routine& routine) {
+    bind_parameters(tokens, routine.parameters);
+    if (!routine.result_table.empty())
+        routine.result = sql_identifier(std::exchange(routine.result_table, {}));
+    routine.result =
+        routine.returns_set
+            ? tokens.with_full_name(routine.result, names::Kind::kRelation, names::Role::kTentative)
+            : tokens.with_full_name(routine.result, names::Kind::kType);
+    routine.body = tokens.stored(routine.body, !routine.is_standard);
+}
+
 // ---- Live queries
+
+live::Definition read_live_definition(Tokens& tokens, const SqlReader& start,
+                                      std::string_view query) {
+    live::Definition definition = tokens.value_of(live::read_definition(query));
+    definition.query = tokens.stored(definition.query);
+    if (!definition.target.empty())
+        definition.target =
+            tokens.reread(start, {"into"}, [&] { return tokens.relation(names::Role::kTarget); });
+    return definition;
+}
 
 /// Removes `WITH [NO] DATA` from the end of the text. Returns false for WITH NO DATA.
 bool take_data_clause(std::string_view& text) {
@@ -122,12 +153,13 @@ bool read_subscription_options(Tokens& tokens, Subscribe& command) {
 std::string read_subscribed_query(Tokens& tokens, Subscribe& command) {
     Tokens ahead = tokens;
     const auto query = schema::take_bracketed(ahead);
-    const auto table =
-        query || ahead.is_at({"select"}) ? std::nullopt : schema::take_relation(ahead);
+    const bool is_name = !query && !ahead.is_at({"select"}) && ahead.ahead().take_name();
+    const auto table = is_name ? std::optional(ahead.parts()) : std::nullopt;
     if (query || table) read_subscription_options(ahead, command);
     if ((!query && !table) || !ahead.is_at_statement_end()) return std::string(tokens.rest());
     tokens = ahead;
-    return table ? "SELECT * FROM " + in_quotes(*table, '"') : std::string(query.value_or(""));
+    return table ? "SELECT * FROM " + joined(*table, ".", sql_identifier)
+                 : std::string(query.value_or(""));
 }
 
 // ---- COPY
@@ -204,7 +236,7 @@ bool is_write(std::string_view statement) {
 
 CreateExternal read_create_external(Tokens& tokens, schema::External::Kind kind) {
     CreateExternal created{.is_optional = tokens.take({"if", "not", "exists"})};
-    created.name = tokens.relation();
+    created.name = tokens.relation(names::Role::kNew);
     created.definition.kind = kind;
     if (kind == schema::External::Kind::kLocation) {
         tokens.expect_words({"url"});
@@ -221,27 +253,34 @@ CreateExternal read_create_external(Tokens& tokens, schema::External::Kind kind)
 }
 
 CreateFunction read_create_function(Tokens& tokens, bool replaces) {
-    return {replaces, tokens.relation(), tokens.located(routines::read_routine(tokens))};
+    CreateFunction created{replaces, tokens.object(names::Kind::kFunction, names::Role::kNew),
+                           tokens.located(routines::read_routine(tokens))};
+    bind_routine(tokens, created.routine);
+    return created;
 }
 
-FunctionName read_function_name(Tokens& tokens) {
-    FunctionName function{tokens.relation()};
+FunctionName read_function_name(Tokens& tokens, names::Role role) {
+    FunctionName function{tokens.subject(names::Kind::kFunction, role)};
     if (tokens.peek().is_sign('('))
-        function.parameters = tokens.located(routines::read_parameters(tokens));
+        bind_parameters(
+            tokens, function.parameters.emplace(tokens.located(routines::read_parameters(tokens))));
     return function;
 }
 
 AlterFunction read_alter_function(Tokens& tokens) {
     FunctionName function = read_function_name(tokens);
     if (tokens.take({"owner", "to"})) return {std::move(function), SetOwner{read_role(tokens)}};
-    if (tokens.take({"rename", "to"})) return {std::move(function), Rename{tokens.name()}};
+    if (tokens.take({"rename", "to"})) return {std::move(function), Rename{tokens.sibling()}};
+    if (tokens.take({"set", "schema"}))
+        return {std::move(function), Rename{tokens.subject_in_schema()}};
     const auto options = tokens.located(routines::read_options(tokens));
     return {std::move(function), options};
 }
 
 DropFunctions read_drop_functions(Tokens& tokens) {
     DropFunctions drop{.is_optional = tokens.take({"if", "exists"})};
-    do drop.functions.push_back(read_function_name(tokens));
+    const names::Role role = drop.is_optional ? names::Role::kOptional : names::Role::kTarget;
+    do drop.functions.push_back(read_function_name(tokens, role));
     while (tokens.take_sign(','));
     drop.cascades = tokens.take_cascade();
     return drop;
@@ -249,19 +288,20 @@ DropFunctions read_drop_functions(Tokens& tokens) {
 
 CreateLiveQuery read_create_live_query(Tokens& tokens, bool is_continuous, bool replaces) {
     CreateLiveQuery created{is_continuous, replaces, tokens.take({"if", "not", "exists"}),
-                            tokens.relation()};
+                            tokens.relation(names::Role::kNew)};
     if (created.is_optional && replaces)
         tokens.fail(sqlstate::kSyntaxError, "OR REPLACE excludes IF NOT EXISTS");
     if (tokens.peek().is_sign('('))
         tokens.reject("a materialized view cannot have a column list",
                       "Name the columns in the query with AS.");
     if (tokens.take({"with"})) created.settings = read_settings(tokens);
-    std::string target = tokens.take({"into"}) ? tokens.relation() : "";
+    std::string target = tokens.take({"into"}) ? tokens.relation(names::Role::kTarget) : "";
     tokens.expect_words({"as"});
+    const SqlReader start = tokens.ahead();
     std::string_view query = tokens.rest();
     created.has_data = take_data_clause(query);
     live::Definition& definition = created.definition;
-    definition = tokens.value_of(live::read_definition(query));
+    definition = read_live_definition(tokens, start, query);
     if (definition.target.empty()) definition.target = std::move(target);
     if (definition.target.empty() == is_continuous)
         tokens.fail(
@@ -273,7 +313,7 @@ CreateLiveQuery read_create_live_query(Tokens& tokens, bool is_continuous, bool 
 
 Refresh read_refresh(Tokens& tokens) {
     tokens.take({"concurrently"});
-    Refresh refresh{tokens.relation(), tokens.take({"continuously"})};
+    Refresh refresh{tokens.relation(names::Role::kTarget), tokens.take({"continuously"})};
     if (!refresh.is_endless && tokens.take({"in", "round"})) {
         refresh.round = live::parse_round(tokens.peek().value());
         tokens.expect(refresh.round.has_value());
@@ -288,8 +328,9 @@ Subscribe read_subscribe(Tokens& tokens) {
     // `stream_sql` and the HTTP endpoint prepend SUBSCRIBE and options, so both may appear twice.
     while (tokens.take_any({"to", "subscribe"}) || read_subscription_options(tokens, command)) {
     }
+    const SqlReader start = tokens.ahead();
     const std::string query = read_subscribed_query(tokens, command);
-    live::Definition definition = tokens.value_of(live::read_definition(query));
+    live::Definition definition = read_live_definition(tokens, start, query);
     definition.options = std::move(command.definition.options);
     command.definition = std::move(definition);
     if (!command.definition.target.empty())
@@ -313,10 +354,12 @@ std::optional<UrlCopy> read_url_copy(Tokens& tokens, std::string_view text) {
     copy.url = schema::take_string(tokens).value_or("");
     if (!schema::is_url(copy.url)) return std::nullopt;
     copy.options = read_copy_options(tokens);
+    if (copy.table.empty()) copy.list = tokens.stored(copy.list);
+    copy.table = tokens.with_full_name(copy.table, names::Kind::kRelation);
     return copy;
 }
 
-std::optional<CopiedRows> read_copied_rows(std::string_view text) {
+std::optional<CopiedRows> read_copied_rows(Tokens& statement, std::string_view text) {
     const bool is_query = text.ends_with(contract::kCopiedTableAlias);
     const std::string_view start = is_query ? "SELECT * FROM " : contract::kCopiedRowsStart;
     const std::string_view end = is_query ? contract::kCopiedTableAlias : contract::kCopiedRowsEnd;
@@ -325,13 +368,14 @@ std::optional<CopiedRows> read_copied_rows(std::string_view text) {
     const std::string_view target =
         text.substr(start.size(), text.size() - start.size() - end.size());
     Tokens tokens(target);
-    CopiedRows rows{.is_query = is_query};
-    do rows.name = tokens.name();
-    while (tokens.take_sign('.'));
-    if (tokens.take({"as"})) tokens.name();  // Binding may have added an alias.
-    rows.table = target.substr(0, tokens.offset());
-    rows.columns = schema::take_bracketed(tokens).value_or("");
-    return tokens.is_at_end() && !tokens.error() ? std::optional(std::move(rows)) : std::nullopt;
+    tokens.parts();
+    const std::string_view table = target.substr(0, tokens.offset());
+    CopiedRows rows{.is_query = is_query,
+                    .columns = std::string(schema::take_bracketed(tokens).value_or(""))};
+    if (!tokens.is_at_end() || tokens.error()) return std::nullopt;
+    rows.table = statement.with_full_name(table, names::Kind::kRelation);
+    rows.name = Tokens(rows.table).parts().back();
+    return rows;
 }
 
 std::optional<WithWrites> read_with_writes(Tokens& tokens) {

@@ -58,7 +58,7 @@ bool ends_key_expression(const SqlReader& reader) {
 
 contract::Result<std::string> parse_relation(std::string_view text) {
     Tokens tokens(text);
-    std::string name = tokens.relation();
+    std::string name = tokens.unbound_name();
     if (!tokens.error()) return name;
     contract::Error error = tokens.error().value();
     error.position = 0;  // The text is no statement.

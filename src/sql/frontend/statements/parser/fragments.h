@@ -14,7 +14,7 @@
 
 namespace dlog::parser {
 
-/// Parses a full name, as in the argument of `nextval`. Fails as `Tokens::relation`.
+/// Parses a full name, as in the argument of `nextval`. Fails as `Tokens::unbound_name`.
 [[nodiscard]] contract::Result<std::string> parse_relation(std::string_view text);
 
 // ---- Types

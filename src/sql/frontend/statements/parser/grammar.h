@@ -30,8 +30,10 @@ CreateIndex read_create_index(Tokens& tokens, bool is_unique);
 
 // ---- object_grammar.cc
 
+/// Like `schema::read_sequence_options`, with full names.
+bool read_sequence_options(Tokens& tokens, schema::SequenceOptions& options);
 Role read_role(Tokens& tokens);
-/// Returns nothing unless RENAME TO or OWNER TO follows.
+/// Returns nothing unless RENAME TO, SET SCHEMA or OWNER TO follows.
 std::optional<Action> read_common_action(Tokens& tokens);
 /// `IS 'text'` or `IS NULL`
 std::string read_comment_text(Tokens& tokens);
@@ -54,7 +56,7 @@ SetConstraints read_set_constraints(Tokens& tokens);
 
 CreateExternal read_create_external(Tokens& tokens, schema::External::Kind kind);
 CreateFunction read_create_function(Tokens& tokens, bool replaces);
-FunctionName read_function_name(Tokens& tokens);
+FunctionName read_function_name(Tokens& tokens, names::Role role = names::Role::kTarget);
 AlterFunction read_alter_function(Tokens& tokens);
 DropFunctions read_drop_functions(Tokens& tokens);
 CreateLiveQuery read_create_live_query(Tokens& tokens, bool is_continuous, bool replaces);
@@ -62,7 +64,7 @@ Refresh read_refresh(Tokens& tokens);
 Subscribe read_subscribe(Tokens& tokens);
 // These return nothing if the statement has another form, which is DuckDB's.
 std::optional<UrlCopy> read_url_copy(Tokens& tokens, std::string_view text);
-std::optional<CopiedRows> read_copied_rows(std::string_view text);
+std::optional<CopiedRows> read_copied_rows(Tokens& statement, std::string_view text);
 std::optional<WithWrites> read_with_writes(Tokens& tokens);
 
 }  // namespace dlog::parser

@@ -1,5 +1,6 @@
 // CREATE of views, sequences, namespaces and types, and the statements that all objects share.
 
+#include <tuple>
 #include <utility>
 
 #include "base/ascii.h"
@@ -12,7 +13,7 @@ namespace {
 
 schema::SequenceOptions read_options_of_sequence(Tokens& tokens) {
     schema::SequenceOptions options;
-    tokens.expect(schema::read_sequence_options(tokens, options));
+    tokens.expect(parser::read_sequence_options(tokens, options));
     return options;
 }
 
@@ -41,7 +42,7 @@ std::optional<DomainConstraint> read_domain_constraint(Tokens& tokens) {
     if (tokens.take({"null"})) return std::nullopt;
     if (tokens.take({"not", "null"})) return constraint;
     tokens.expect_words({"check"});
-    constraint.condition = tokens.bracketed();
+    constraint.condition = tokens.stored(tokens.bracketed());
     return constraint;
 }
 
@@ -55,7 +56,7 @@ Action read_type_action(Tokens& tokens) {
     }
     if (tokens.take({"set", "not", "null"})) return SetNotNull{};
     if (tokens.take({"drop", "not", "null"})) return SetNotNull{{}, false};
-    if (tokens.take({"set", "default"})) return SetDefault{{}, tokens.expression()};
+    if (tokens.take({"set", "default"})) return SetDefault{{}, tokens.stored(tokens.expression())};
     if (tokens.take({"drop", "default"})) return SetDefault{};
     if (tokens.take({"drop", "constraint"}))
         return DropConstraint{tokens.take({"if", "exists"}), tokens.name(), tokens.take_cascade()};
@@ -92,6 +93,8 @@ Action read_action(Tokens& tokens, ObjectKind kind) {
     if (kind == kDatabase && !tokens.is_at({"owner", "to"}))
         tokens.reject("only the owner of a database can be altered",
                       "A client can send settings when it connects: options=-c name=value.");
+    if ((kind == kIndex || kind == kSchema) && tokens.take({"rename", "to"}))
+        return Rename{tokens.name()};
     if (auto action = read_common_action(tokens)) return *std::move(action);
     tokens.expect(kind != kSchema && !tokens.is_at_statement_end());
     if (kind == kSequence) return read_options_of_sequence(tokens);
@@ -105,10 +108,13 @@ bool is_in_no_schema(ObjectKind kind) {
            kind == ObjectKind::kExtension;
 }
 
-std::string read_object_name(Tokens& tokens, ObjectKind kind) {
+std::string read_object_name(Tokens& tokens, ObjectKind kind, bool is_optional) {
     if (is_in_no_schema(kind)) return tokens.name();
     tokens.take({"only"});
-    return tokens.relation();
+    return tokens.subject(kind == ObjectKind::kIndex  ? names::Kind::kIndex
+                          : kind == ObjectKind::kType ? names::Kind::kType
+                                                      : names::Kind::kRelation,
+                          is_optional ? names::Role::kOptional : names::Role::kTarget);
 }
 
 ObjectKind read_commented_kind(Tokens& tokens) {
@@ -128,13 +134,26 @@ ObjectKind read_commented_kind(Tokens& tokens) {
 
 }  // namespace
 
+bool read_sequence_options(Tokens& tokens, schema::SequenceOptions& options) {
+    const SqlReader start = tokens.ahead();
+    const schema::SequenceOptions before = options;
+    if (!schema::read_sequence_options(tokens, options)) return false;
+    if (options.owner_table != before.owner_table && !options.owner_column.empty())
+        options.owner_table =
+            tokens.reread(start, {"owned", "by"}, [&] { return tokens.column_of_table().first; });
+    if (options.name != before.name)
+        options.name = tokens.reread(start, {"sequence", "name"}, [&] { return tokens.sibling(); });
+    return true;
+}
+
 Role read_role(Tokens& tokens) {
     if (tokens.take_any({"current_user", "current_role", "session_user"})) return {};
     return {tokens.name()};
 }
 
 std::optional<Action> read_common_action(Tokens& tokens) {
-    if (tokens.take({"rename", "to"})) return Rename{tokens.name()};
+    if (tokens.take({"rename", "to"})) return Rename{tokens.sibling()};
+    if (tokens.take({"set", "schema"})) return Rename{tokens.subject_in_schema()};
     if (tokens.take({"owner", "to"})) return SetOwner{read_role(tokens)};
     return std::nullopt;
 }
@@ -146,21 +165,21 @@ std::string read_comment_text(Tokens& tokens) {
 
 CreateView read_create_view(Tokens& tokens, bool replaces) {
     CreateView view{.replaces = replaces, .is_optional = tokens.take({"if", "not", "exists"})};
-    view.name = tokens.relation();
+    view.name = tokens.relation(names::Role::kNew);
     view.columns = schema::take_identifiers(tokens).value_or(view.columns);
     if (tokens.is_at({"with"}))
         tokens.reject("view options are not supported",
                       "A view runs with the privileges of the querying user.");
     tokens.expect_words({"as"});
     tokens.expect(begins_query(tokens.peek().text));
-    view.query = tokens.rest();
+    view.query = tokens.stored(tokens.rest());
     return view;
 }
 
 CreateSequence read_create_sequence(Tokens& tokens, bool is_temporary) {
     CreateSequence sequence{.is_temporary = is_temporary,
                             .is_optional = tokens.take({"if", "not", "exists"})};
-    sequence.name = tokens.relation();
+    sequence.name = is_temporary ? tokens.unbound_name() : tokens.relation(names::Role::kNew);
     sequence.options = read_options_of_sequence(tokens);
     return sequence;
 }
@@ -190,7 +209,7 @@ CreateDatabase read_create_database(Tokens& tokens) {
 
 CreateEnum read_create_enum(Tokens& tokens) {
     CreateEnum type{.is_optional = tokens.take({"if", "not", "exists"})};
-    type.name = tokens.relation();
+    type.name = tokens.object(names::Kind::kType, names::Role::kNew);
     if (!tokens.take({"as", "enum"}))
         tokens.reject("CREATE TYPE supports only AS ENUM",
                       "For a composite type, use jsonb or STRUCT(name type, ...).");
@@ -203,14 +222,14 @@ CreateEnum read_create_enum(Tokens& tokens) {
 }
 
 CreateDomain read_create_domain(Tokens& tokens) {
-    CreateDomain domain{.name = tokens.relation()};
+    CreateDomain domain{.name = tokens.object(names::Kind::kType, names::Role::kNew)};
     tokens.take({"as"});
     domain.base = read_type(tokens);
     while (tokens.is_at_word()) {
         if (tokens.take({"default"})) {
             if (!domain.default_value.empty())
                 tokens.fail(sqlstate::kSyntaxError, "multiple default expressions");
-            domain.default_value = tokens.expression(ends_default);
+            domain.default_value = tokens.stored(tokens.expression(ends_default));
         } else if (auto constraint = read_domain_constraint(tokens)) {
             domain.constraints.push_back(*std::move(constraint));
         }
@@ -234,7 +253,7 @@ CreateExtension read_create_extension(Tokens& tokens) {
 Alter read_alter(Tokens& tokens, ObjectKind kind) {
     Alter alter{.kind = kind,
                 .is_optional = !is_in_no_schema(kind) && tokens.take({"if", "exists"})};
-    alter.name = read_object_name(tokens, kind);
+    alter.name = read_object_name(tokens, kind, alter.is_optional);
     const bool is_table = kind == ObjectKind::kTable || kind == ObjectKind::kExternalTable;
     do alter.actions.push_back(read_action(tokens, kind));
     while (is_table && tokens.take_sign(','));
@@ -244,7 +263,7 @@ Alter read_alter(Tokens& tokens, ObjectKind kind) {
 Drop read_drop(Tokens& tokens, ObjectKind kind) {
     if (kind == ObjectKind::kIndex) tokens.take({"concurrently"});
     Drop drop{.kind = kind, .is_optional = tokens.take({"if", "exists"})};
-    do drop.names.push_back(read_object_name(tokens, kind));
+    do drop.names.push_back(read_object_name(tokens, kind, drop.is_optional));
     while (kind != ObjectKind::kDatabase && tokens.take_sign(','));
     if (kind == ObjectKind::kDatabase) {
         tokens.take({"with"});
@@ -259,12 +278,16 @@ Drop read_drop(Tokens& tokens, ObjectKind kind) {
 }
 
 Undrop read_undrop(Tokens& tokens) {
-    return {tokens.relation(), tokens.take({"as"}) ? tokens.relation() : ""};
+    return {tokens.relation(names::Role::kTarget),
+            tokens.take({"as"}) ? tokens.relation(names::Role::kNew) : ""};
 }
 
 Truncate read_truncate(Tokens& tokens) {
     tokens.take({"table"});
-    return {tokens.relations(),
+    std::vector<std::string> tables;
+    do tables.push_back(read_object_name(tokens, ObjectKind::kTable, false));
+    while (tokens.take_sign(','));
+    return {std::move(tables),
             !tokens.take({"continue", "identity"}) && tokens.take({"restart", "identity"}),
             tokens.take_cascade()};
 }
@@ -275,13 +298,10 @@ Comment read_comment(Tokens& tokens) {
         comment.part = tokens.name();
         tokens.expect_words({"on"});
     }
-    if (comment.kind == ObjectKind::kColumn) {
-        comment.name = schema::take_relation(tokens).value_or("");
-        tokens.expect(!comment.name.empty() && tokens.take_sign('.'));
-        comment.part = tokens.name();
-    } else {
-        comment.name = read_object_name(tokens, comment.kind);
-    }
+    if (comment.kind == ObjectKind::kColumn)
+        std::tie(comment.name, comment.part) = tokens.column_of_table();
+    else
+        comment.name = read_object_name(tokens, comment.kind, false);
     comment.text = read_comment_text(tokens);
     return comment;
 }
@@ -293,15 +313,19 @@ Maintain read_maintain(Tokens& tokens) {
     Maintain maintain;
     if (tokens.is_at_statement_end()) return maintain;
     do {
-        maintain.targets.push_back({tokens.relation(), schema::take_identifiers(tokens).value_or(
-                                                           std::vector<std::string>())});
+        maintain.targets.push_back(
+            {tokens.relation(names::Role::kTarget),
+             schema::take_identifiers(tokens).value_or(std::vector<std::string>())});
     } while (tokens.take_sign(','));
     return maintain;
 }
 
 SetConstraints read_set_constraints(Tokens& tokens) {
     SetConstraints change;
-    if (!tokens.take({"all"})) change.names = tokens.relations();
+    if (!tokens.take({"all"})) {
+        do change.names.push_back(tokens.unbound_name());
+        while (tokens.take_sign(','));
+    }
     change.is_deferred = tokens.take({"deferred"});
     if (!change.is_deferred) tokens.expect_words({"immediate"});
     return change;

@@ -188,6 +188,7 @@ Parsed read_any_copy(Tokens& tokens, std::string_view text) {
     auto import = tokens.value_of(contract::parse_import(text));
     if (!import) return if_recognized(read_url_copy(tokens, text));
     tokens.rest();
+    import->table = tokens.with_full_name(import->table, names::Kind::kRelation);
     return if_recognized(std::move(import));
 }
 
@@ -221,13 +222,15 @@ Parsed read_utility(Tokens& tokens) {
 
 Parsed read_statement(Tokens& tokens, std::string_view text) {
     if (tokens.take_any({"select", "insert", "update", "delete"})) {
-        Parsed rows = if_recognized(read_copied_rows(text));
+        Parsed rows = if_recognized(read_copied_rows(tokens, text));
         if (rows) tokens.rest();
         return rows;
     }
     if (tokens.take({"with"})) return if_recognized(read_with_writes(tokens));
-    if (tokens.is_at({"create", "property", "graph"}))
+    if (tokens.is_at({"create", "property", "graph"})) {
+        tokens.expect_default_scope("a property graph");
         return tagged({}, CreatePropertyGraph{std::string(tokens.rest())});
+    }
     if (tokens.take({"create"})) return read_any_create(tokens);
     if (tokens.take({"alter"})) return read_any_alter(tokens);
     if (tokens.take({"drop"})) return read_any_drop(tokens);
@@ -237,8 +240,9 @@ Parsed read_statement(Tokens& tokens, std::string_view text) {
 
 }  // namespace
 
-contract::Result<std::shared_ptr<const Statement>> parse(std::string_view text) {
-    Tokens tokens(text);
+contract::Result<std::shared_ptr<const Statement>> parse(std::string_view text,
+                                                         NameSource* source) {
+    Tokens tokens(text, source);
     Parsed statement = read_statement(tokens, text);
     if (statement) tokens.expect_end();
     if (const auto& error = tokens.error()) return std::unexpected(*error);

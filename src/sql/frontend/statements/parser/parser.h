@@ -11,6 +11,7 @@
 #include "contract/import_command.h"
 #include "statements/parser/commands.h"
 #include "statements/parser/definitions.h"
+#include "statements/parser/name_source.h"
 
 namespace dlog::parser {
 
@@ -26,8 +27,10 @@ struct Statement {
 
 /// Returns null for a statement that is DuckDB's, which its leading keywords mostly show. Fails
 /// with 42601 and the position of the unexpected token, and with 0A000 for a form of PostgreSQL's
-/// that DLog lacks. It takes linear time and does not recurse.
-[[nodiscard]] contract::Result<std::shared_ptr<const Statement>> parse(std::string_view text);
+/// that DLog lacks. It takes linear time and does not recurse. Without `source`, names must be full
+/// names.
+[[nodiscard]] contract::Result<std::shared_ptr<const Statement>> parse(
+    std::string_view text, NameSource* source = nullptr);
 
 /// ORMs write `DO 'BEGIN CREATE TYPE ...; EXCEPTION WHEN duplicate_object THEN NULL; END'`. Returns
 /// that as CREATE TYPE IF NOT EXISTS, and nothing for any other statement.

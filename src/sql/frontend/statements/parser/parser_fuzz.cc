@@ -10,10 +10,34 @@
 #include "statements/parser/placeholders.h"
 #include "statements/parser/stars.h"
 
+namespace {
+
+using namespace dlog;
+
+/// Has the schema `s`, and every object that is named `t`.
+struct FuzzNames : names::Directory, parser::NameSource {
+    std::optional<std::string> find_namespace(const std::string& topic) override {
+        return topic == "s." || topic == "d.." ? std::optional(topic) : std::nullopt;
+    }
+    bool may_know(const std::string& topic) override { return topic != "h."; }
+    bool has(names::Kind /*kind*/, const names::Name& name) override { return name.object == "t"; }
+    bool is_implicit(names::Kind /*kind*/, const std::string& name) override { return name == "i"; }
+    names::Binder& binder() override { return own; }
+    contract::Result<std::string> stored_form(std::string_view sql, bool /*is_body*/) override {
+        return std::string(sql);
+    }
+
+    names::Scope scope{"", {"s", "public"}, *this};
+    names::Binder own{scope};
+};
+
+}  // namespace
+
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace dlog::parser;
     const std::string_view text(reinterpret_cast<const char*>(data), size);
-    if (const auto statement = parse(text); !statement)
+    FuzzNames names;
+    if (const auto statement = parse(text, &names); !statement)
         DLOG_ASSERT(statement.error().position <= size + 1, statement.error().position, size);
     if (const auto spelt = with_placeholders(text)) DLOG_ASSERT(spelt->size() == size, size);
     (void)guarded_create_type(text);

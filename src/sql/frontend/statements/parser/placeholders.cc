@@ -50,7 +50,7 @@ bool may_need_stand_ins(std::string_view text) {
             (c == 'i' && is_here("interval")) || (c == 'v' && is_here("variadic")) ||
             (c == 'o' && is_here("overriding")) || (c == 'u' && is_here("using")) ||
             (c == 't' && is_here("ties")) || (c == 'e' && is_here("exists")) ||
-            (c == 'w' && is_here("within")) ||
+            (c == 'w' && is_here("within")) || (c == '*' && at > 0 && text[at - 1] == '.') ||
             (c == 'c' && (is_here("constraint") || is_here("cypher"))) ||
             (c == 's' && (is_here("similar") || is_here("symmetric") || is_here("sparql"))))
             return true;
@@ -84,6 +84,8 @@ class Speller {
             if (token.kind == SqlToken::Kind::kWord && !read_clause(token))
                 read_word(token, was_match);
             if (token.kind == SqlToken::Kind::kSign) read_sign(token);
+            if (token.kind == SqlToken::Kind::kSign && !token.is_sign('.')) dot_count_ = 0;
+            if (token.kind != SqlToken::Kind::kSign && !previous_.is_sign('.')) dot_count_ = 0;
             previous_ = token;
         }
         return std::move(result_);
@@ -210,6 +212,9 @@ class Speller {
     }
 
     void read_sign(const SqlToken& token) {
+        dot_count_ += token.is_sign('.');
+        if (token.is_sign('*') && previous_.is_sign('.') && dot_count_ > 1)
+            return replace(token.text, "_");
         if (token.is_sign('(') || token.is_sign('['))
             return lists_.push_back(
                 {.lambda_place = place_of_lambda(previous_), .head = previous_});
@@ -240,6 +245,8 @@ class Speller {
     std::string_view fetch_;
     bool is_after_match_ = false;
     std::size_t declared_until_ = 0;
+    /// The dots of the qualified name that is being read.
+    int dot_count_ = 0;
     std::vector<List> lists_;
     std::optional<std::string> result_;
 };
@@ -299,6 +306,11 @@ bool is_word_at(std::string_view text, std::size_t at, std::string_view word) {
     SqlReader reader = reader_at(text, at);
     reader.take({"not"});
     return reader.peek().is(word);
+}
+
+bool is_star_at(std::string_view text, std::size_t at) {
+    SqlReader reader = reader_at(text, at);
+    return reader.take_sign('.') && reader.take_sign('*');
 }
 
 bool is_symmetric_at(std::string_view text, std::size_t at) {

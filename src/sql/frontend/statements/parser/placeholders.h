@@ -34,6 +34,7 @@ inline constexpr std::string_view kIntervalPlaceholder = "_i_";
 /// - Spaces replace SYMMETRIC, the types in `jsonb_to_record(x) AS t(a int)`, and the text between
 ///   the arguments of a hypothetical-set aggregate and its ORDER BY.
 /// - `*` replaces the space in `EXISTS (SELECT FROM`.
+/// - `_` replaces the star of `schema.table.*`.
 /// - A table alias replaces the AS of `AS (a int)`.
 ///
 /// DuckDB's lambda arrow and the parameter marker `?` are left unchanged.
@@ -45,6 +46,9 @@ inline constexpr std::string_view kIntervalPlaceholder = "_i_";
 
 /// Whether the keyword `word`, optionally preceded by NOT, starts at this byte.
 [[nodiscard]] bool is_word_at(std::string_view text, std::size_t at, std::string_view word);
+
+/// Whether `.*` follows the name that ends at this byte.
+[[nodiscard]] bool is_star_at(std::string_view text, std::size_t at);
 
 /// Whether BETWEEN SYMMETRIC, perhaps after NOT, begins at this byte.
 [[nodiscard]] bool is_symmetric_at(std::string_view text, std::size_t at);

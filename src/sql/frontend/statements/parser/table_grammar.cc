@@ -8,6 +8,7 @@
 #include "base/quotes.h"
 #include "schema/authors.h"
 #include "schema/sql_parts.h"
+#include "statements/parser/fragments.h"
 #include "statements/parser/grammar.h"
 
 namespace dlog::parser {
@@ -35,7 +36,7 @@ Identity read_identity(Tokens& tokens) {
     tokens.expect_words({"as"});
     tokens.expect_words({"identity"});
     if (!tokens.take_sign('(')) return identity;
-    tokens.expect(schema::read_sequence_options(tokens, identity.options));
+    tokens.expect(parser::read_sequence_options(tokens, identity.options));
     tokens.expect_sign(')');
     return identity;
 }
@@ -48,10 +49,15 @@ std::string read_constraint_name(Tokens& tokens) {
 schema::Constraint read_constraint(Tokens& tokens, std::string name, std::string_view column = {}) {
     if (tokens.is_at({"exclude"}))
         tokens.reject("EXCLUDE constraints are not supported", "Use UNIQUE or CHECK.");
+    const SqlReader start = tokens.ahead();
     auto constraint = schema::read_constraint(tokens, column);
     tokens.expect(constraint.has_value());
     if (!constraint) return {};
     constraint->name = std::move(name);
+    constraint->condition = tokens.stored(constraint->condition);
+    if (constraint->kind == schema::ConstraintKind::kForeignKey)
+        constraint->table = tokens.reread(start, {"references"},
+                                          [&] { return tokens.relation(names::Role::kTarget); });
     return *std::move(constraint);
 }
 
@@ -84,7 +90,7 @@ void read_attribute(Tokens& tokens, Column& column, bool& is_nullable) {
         is_nullable = true;
     } else if (tokens.take({"default"})) {
         expect_first(column.default_value.empty(), "multiple default values specified");
-        column.default_value = tokens.expression(ends_default);
+        column.default_value = tokens.stored(tokens.expression(ends_default));
     } else if (tokens.take({"member"})) {
         column.member = tokens.string();
         tokens.expect(!column.member.empty());
@@ -92,6 +98,7 @@ void read_attribute(Tokens& tokens, Column& column, bool& is_nullable) {
         read_collation(tokens);
     } else if (auto generation = schema::take_generation(tokens)) {
         expect_first(!column.generation, "multiple generation clauses specified");
+        generation->expression = tokens.stored(generation->expression);
         column.generation = std::move(generation);
     } else if (tokens.take({"generated"})) {
         expect_first(!column.identity, "multiple identity specifications");
@@ -118,7 +125,7 @@ Like read_like(Tokens& tokens) {
     constexpr std::array<std::string_view, 9> kParts = {"comments", "compression", "constraints",
                                                         "defaults", "generated",   "identity",
                                                         "indexes",  "statistics",  "storage"};
-    Like like{.source = tokens.relation()};
+    Like like{.source = tokens.relation(names::Role::kUse)};
     for (bool includes = false;
          (includes = tokens.take({"including"})) || tokens.take({"excluding"}); tokens.skip()) {
         const auto is_named = [&](std::string_view part) {
@@ -157,7 +164,7 @@ Setting read_setting(Tokens& tokens) {
     auto value = simple.take_name();
     if (!value) value = schema::take_string(simple);
     setting.is_expression = !value || !simple.is_at_end();
-    if (value && !setting.is_expression) setting.value = *std::move(value);
+    setting.value = setting.is_expression ? tokens.stored(setting.value) : value.value_or("");
     return setting;
 }
 
@@ -206,7 +213,7 @@ Action read_alter_identity(Tokens& tokens, std::string column) {
             change.is_always = false;
         } else {
             const std::size_t option = tokens.take({"set"}) ? tokens.offset() : begin;
-            tokens.expect(schema::read_sequence_options(tokens, change.options));
+            tokens.expect(parser::read_sequence_options(tokens, change.options));
             if (tokens.offset() == option) return reject_table_action(tokens);
         }
     } while (tokens.is_at_word());
@@ -218,7 +225,7 @@ Action read_column_action(Tokens& tokens) {
     std::string column = tokens.name();
     if (tokens.take({"set", "data", "type"}) || tokens.take({"type"})) {
         SetType change{std::move(column), read_type(tokens)};
-        if (tokens.take({"using"})) change.value = tokens.expression();
+        if (tokens.take({"using"})) change.value = tokens.stored(tokens.expression());
         return change;
     }
     SqlReader options = tokens.ahead();
@@ -230,10 +237,11 @@ Action read_column_action(Tokens& tokens) {
     }
     if (tokens.take({"set", "not", "null"})) return SetNotNull{std::move(column)};
     if (tokens.take({"drop", "not", "null"})) return SetNotNull{std::move(column), false};
-    if (tokens.take({"set", "default"})) return SetDefault{std::move(column), tokens.expression()};
+    if (tokens.take({"set", "default"}))
+        return SetDefault{std::move(column), tokens.stored(tokens.expression())};
     if (tokens.take({"drop", "default"})) return SetDefault{std::move(column)};
     if (tokens.take({"set", "expression", "as"}))
-        return SetExpression{std::move(column), tokens.bracketed()};
+        return SetExpression{std::move(column), tokens.stored(tokens.bracketed())};
     if (tokens.take({"drop", "expression"}))
         return SetExpression{std::move(column), {}, tokens.take({"if", "exists"})};
     if (tokens.take({"add", "generated"}))
@@ -313,7 +321,7 @@ bool ends_default(const SqlReader& reader) {
 }
 
 std::string read_type(Tokens& tokens) {
-    std::string type = tokens.expression(ends_type);
+    std::string type = tokens.with_full_name(tokens.expression(ends_type), names::Kind::kType);
     read_collation(tokens);
     return type;
 }
@@ -338,7 +346,9 @@ std::vector<Setting> read_settings(Tokens& tokens) {
 
 CreateTable read_create_table(Tokens& tokens, CreateTable::Kind kind) {
     CreateTable table{.kind = kind, .is_optional = tokens.take({"if", "not", "exists"})};
-    table.name = tokens.relation();
+    table.name = kind == CreateTable::Kind::kTemporary
+                     ? tokens.unbound_name()
+                     : tokens.subject(names::Kind::kRelation, names::Role::kNew);
     read_elements(tokens, table);
     if (tokens.is_at({"inherits"})) tokens.reject("table inheritance is not supported");
     if (tokens.take_any({"partition", "partitioned", "sorted"}))
@@ -360,7 +370,7 @@ std::optional<CreateTable> read_create_model(Tokens& tokens) {
         std::ranges::find_if(kModels, [&](const Model& one) { return tokens.take({one.keyword}); });
     if (model == kModels.end()) return std::nullopt;
     CreateTable table{.is_optional = tokens.take({"if", "not", "exists"})};
-    table.name = tokens.relation();
+    table.name = tokens.relation(names::Role::kNew);
     Tokens elements(model->elements);
     read_elements(elements, table);
     Tokens settings(model->settings);
@@ -404,7 +414,7 @@ CreateIndex read_create_index(Tokens& tokens, bool is_unique) {
     tokens.expect(!index.is_optional || !definition.name.empty());
     tokens.expect_words({"on"});
     tokens.take({"only"});
-    index.table = tokens.relation();
+    index.table = tokens.relation(names::Role::kTarget);
     definition.method = tokens.take({"using"}) ? tokens.name() : std::string(schema::kBtreeIndex);
     if (definition.method == schema::kPropertyIndex) {
         index.label = tokens.take_name().value_or("");
@@ -415,6 +425,10 @@ CreateIndex read_create_index(Tokens& tokens, bool is_unique) {
         read_search_keys(tokens, index.search.emplace(std::move(search)), is_unique);
     else
         tokens.expect(schema::read_index_keys(tokens, definition));
+    definition.condition = tokens.stored(definition.condition);
+    for (std::string& key : definition.keys)
+        if (const IndexKey read = parse_index_key(key); read.column.name.empty())
+            key = tokens.stored(read.expression) + key.substr(read.expression.size());
     return index;
 }
 

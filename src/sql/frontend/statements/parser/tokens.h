@@ -10,6 +10,7 @@
 
 #include "base/sql_reader.h"
 #include "contract/error.h"
+#include "statements/parser/name_source.h"
 
 namespace dlog::parser {
 
@@ -20,8 +21,9 @@ namespace dlog::parser {
 /// handling: it returns an incomplete tree, which `parse` discards. Each loop must stop at the end.
 class Tokens : public SqlReader {
   public:
-    /// `text` must outlive it.
-    explicit Tokens(std::string_view text) : SqlReader(text), text_(text) {}
+    /// Both must outlive it. Without `source`, names must be full names.
+    explicit Tokens(std::string_view text, NameSource* source = nullptr)
+        : SqlReader(text), text_(text), source_(source) {}
 
     [[nodiscard]] const std::optional<contract::Error>& error() const { return error_; }
     void fail(contract::Error error);
@@ -69,10 +71,22 @@ class Tokens : public SqlReader {
 
     /// An identifier, in lowercase unless it is quoted.
     std::string name();
-    /// A full name. Fails with 3F000 if it has a qualifier other than `public` or `pg_temp`.
-    std::string relation();
-    /// `a, ONLY b`
-    std::vector<std::string> relations();
+    /// `a.b.c`
+    names::Parts parts();
+    /// Returns the full name of an object. Fails as `names::Binder`, or with 3F000.
+    std::string object(names::Kind kind, names::Role role);
+    std::string relation(names::Role role) { return object(names::Kind::kRelation, role); }
+    /// Like `object`, for the object that the statement creates or alters.
+    std::string subject(names::Kind kind, names::Role role);
+    /// A name that no search path applies to. Fails with 3F000 unless its schema is `public` or
+    /// `pg_temp`.
+    std::string unbound_name();
+    /// `[schema.]table.column`
+    std::pair<std::string, std::string> column_of_table();
+    /// The new name of the subject, which is in the subject's schema unless it names another.
+    std::string sibling();
+    /// Consumes the name of a schema, and returns the full name that the subject would have in it.
+    std::string subject_in_schema();
     /// The value of a string literal.
     std::string string();
     /// The text between parentheses.
@@ -82,11 +96,47 @@ class Tokens : public SqlReader {
     /// The text of all remaining tokens, without trailing semicolons. It may be empty.
     std::string_view rest();
 
+    // These give full names to text that has been consumed.
+
+    /// See `NameSource::stored_form`. An empty text stays empty.
+    std::string stored(std::string_view sql, bool is_function_body = false);
+    /// For a text that begins with the name of an object, such as a type.
+    std::string with_full_name(std::string_view text, names::Kind kind,
+                               names::Role role = names::Role::kUse);
+    /// Goes back to `start`, and calls `read` after these keywords. The rules of `schema` have no
+    /// search path, so the names that they have consumed are read again.
+    template <class Read>
+    auto reread(SqlReader start, std::initializer_list<std::string_view> keywords, Read read) {
+        while (!start.is_at_end() && !start.take(keywords)) start.skip();
+        const SqlReader end = std::exchange<SqlReader>(*this, start);
+        auto result = read();
+        SqlReader::operator=(error_ ? SqlReader(text_.substr(text_.size())) : end);
+        return result;
+    }
+    /// Fails with 0A000 unless the session has the default database and search path.
+    void expect_default_scope(const std::string& what);
+
   private:
+    struct Subject {
+        names::Kind kind;
+        names::Role role;
+        names::Parts parts;
+        std::string full_name;
+    };
+
+    /// `at` is the name's byte, for an error.
+    std::string full_name(names::Kind kind, names::Role role, const names::Parts& parts,
+                          std::size_t at);
+    std::string without_schema(const names::Parts& parts);
+    /// Returns nothing for a temporary or built-in object.
+    std::optional<names::Name> resolved_subject();
+    void fail_at(contract::Error error, std::size_t at);
     /// That of the next token, as in `contract::Error`.
     [[nodiscard]] std::uint32_t position() const;
 
     std::string_view text_;
+    NameSource* source_;
+    std::optional<Subject> subject_;
     std::optional<contract::Error> error_;
 };
 

@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "base/sql_reader.h"
 #include "base/sqlstate.h"
+#include "statements/parser/tokens.h"
 
 namespace dlog::parser {
 namespace {
@@ -103,20 +104,22 @@ contract::TransactionModes modes_in(json& options) {
 
 /// Re-reads the name from the text: the tree truncates names to 63 bytes, and topics have longer
 /// ones.
-TransactionCommand::TableName table_at(std::string_view text, std::size_t location) {
-    SqlReader reader(text.substr(location));
-    TransactionCommand::TableName table;
-    do {
-        table.schema = std::exchange(table.name, reader.peek().value());
-        reader.skip();
-    } while (reader.take_sign('.'));
+contract::Result<TransactionCommand::TableName> table_at(std::string_view text,
+                                                         std::size_t location, NameSource* source) {
+    const names::Parts parts = Tokens(text.substr(location)).parts();
+    TransactionCommand::TableName table{.schema = parts.size() > 1 ? parts.end()[-2] : "",
+                                        .name = parts.back()};
+    if (source == nullptr) return table;
+    DLOG_TRY_ASSIGN(const auto topic, source->binder().full_name(names::Kind::kRelation,
+                                                                 names::Role::kTarget, parts));
+    if (topic) table = {.schema = std::string(names::kPublic), .name = *topic};
     return table;
 }
 
 }  // namespace
 
-contract::Result<std::optional<TransactionCommand>> parse_transaction_command(
-    std::string_view text) {
+contract::Result<std::optional<TransactionCommand>> parse_transaction_command(std::string_view text,
+                                                                              NameSource* source) {
     if (!is_command(SqlReader(text))) return std::nullopt;
     if (auto command = one_word_command(SqlReader(text))) return command;
     DLOG_TRY_ASSIGN(json node, parse_tree(text));
@@ -138,8 +141,10 @@ contract::Result<std::optional<TransactionCommand>> parse_transaction_command(
                                .savepoint = node.value("savepoint_name", ""),
                                .lock_mode = lock_mode_of(node.value("mode", 0)),
                                .is_nowait = node.contains("nowait")};
-    for (const json& table : node["relations"])
-        command.tables.push_back(table_at(text, table.front().value("location", 0U)));
+    for (const json& table : node["relations"]) {
+        DLOG_TRY_ASSIGN(command.tables.emplace_back(),
+                        table_at(text, table.front().value("location", 0U), source));
+    }
     return command;
 }
 

@@ -5,11 +5,12 @@
 #include <string_view>
 
 #include "contract/transaction_command.h"
+#include "statements/parser/name_source.h"
 
 namespace dlog::parser {
 
-/// Returns nothing if the text is another statement.
+/// Returns nothing if the text is another statement. `source` resolves the tables of LOCK.
 [[nodiscard]] contract::Result<std::optional<contract::TransactionCommand>>
-parse_transaction_command(std::string_view text);
+parse_transaction_command(std::string_view text, NameSource* source = nullptr);
 
 }  // namespace dlog::parser

@@ -619,7 +619,7 @@ class ColumnResolver {
         std::vector<std::string> parts = {table.catalog_name, table.schema_name, table.table_name};
         std::erase(parts, "");
         if (parts.empty()) return item_for(table, "", {.is_open = true});
-        const Identifier written = source_.identifiers(parts, table.query_location).back();
+        const Identifier written = source_.table_name(parts, table.query_location);
         auto known = find_(table, written.name);
         if (written.name != table.table_name && !(known && known->name == written.name))
             known = find_(table, table.table_name);

@@ -63,6 +63,14 @@ std::vector<Identifier> SourceText::identifiers(const std::vector<std::string>& 
     return found;
 }
 
+Identifier SourceText::table_name(const std::vector<std::string>& parts,
+                                  duckdb::optional_idx at) const {
+    const std::string& name = parts.back();
+    if (words_.contains(name) || quoted_.contains(name)) return identifiers(parts, at).back();
+    const std::string object = name.substr(name.rfind('.') + 1);
+    return {name, object != name ? identifier(object).is_quoted : name.contains("_x")};
+}
+
 bool SourceText::mentions(std::string_view name) const {
     const auto is_it = [&](std::string_view each) { return equal_ignoring_case(each, name); };
     return std::ranges::any_of(words_, is_it) || std::ranges::any_of(quoted_, is_it);

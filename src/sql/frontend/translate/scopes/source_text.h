@@ -34,6 +34,9 @@ class SourceText {
     /// For the parts of the dotted name that starts at byte `at`.
     [[nodiscard]] std::vector<Identifier> identifiers(const std::vector<std::string>& parts,
                                                       duckdb::optional_idx at) const;
+    /// Like the last of `identifiers`, but also for a full name that has replaced the written one.
+    [[nodiscard]] Identifier table_name(const std::vector<std::string>& parts,
+                                        duckdb::optional_idx at) const;
     /// Whether any word or quoted name of the text is this one, ignoring case.
     [[nodiscard]] bool mentions(std::string_view name) const;
 

@@ -15,7 +15,7 @@
 #include "schema/namespaces.h"
 #include "schema/object.h"
 #include "schema/user_types.h"
-#include "statements/names/binding.h"
+#include "statements/names/scope.h"
 
 namespace dlog::supervisor {
 namespace {
@@ -50,13 +50,12 @@ bool names_any(std::string_view sql, const std::vector<std::string>& sorted_name
     });
 }
 
-bool sql_refers_to(std::string_view sql, names::Kind kind, std::string_view name) {
-    return std::ranges::any_of(names::find_references(sql), [&](const names::Reference& each) {
-        if (each.kind != kind || each.parts.empty()) return false;
-        const auto parts = each.form == names::Reference::Form::kLiteral
-                               ? names::parse_name(each.parts[0])
-                               : each.parts;
-        return !parts.empty() && equal_ignoring_case(parts.back(), name);
+/// The node does not parse SQL, so any word or string that spells the name counts.
+bool may_refer_to(std::string_view sql, const std::string& name) {
+    return std::ranges::any_of(identifiers_in(sql, true), [&](const std::string& word) {
+        const auto parts = names::parse_name(word);
+        return equal_ignoring_case(word, name) ||
+               (!parts.empty() && equal_ignoring_case(parts.back(), name));
     });
 }
 
@@ -91,9 +90,6 @@ contract::Result<void> check_hidden_dependents(const NodeLog& log, const node::T
     const bool is_function = kind == "function" && name.ends_with(names::kFunctionEnding);
     const std::string written =
         name.substr(0, name.size() - (is_function ? names::kFunctionEnding.size() : 0));
-    const names::Kind used_as = is_type       ? names::Kind::kType
-                                : is_function ? names::Kind::kFunction
-                                              : names::Kind::kRelation;
     // SQL whose author may not use the object does not work, and must not block its owner.
     const auto has_working_reference = [&](const node::TopicView& other, std::string_view sql) {
         const auto may_use = [&](const std::string& author) {
@@ -101,7 +97,7 @@ contract::Result<void> check_hidden_dependents(const NodeLog& log, const node::T
             return log.is_granted(author, is_type ? kDescribe : kRead, name);
         };
         return !sql.empty() && (checks_name || names_any(sql, columns)) &&
-               sql_refers_to(sql, used_as, written) &&
+               may_refer_to(sql, written) &&
                std::ranges::all_of(schema::AuthorList(other.descriptor().authors).of(sql), may_use);
     };
     const auto depends = [&](const node::TopicView& other) {

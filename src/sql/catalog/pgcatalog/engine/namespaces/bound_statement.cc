@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/ascii.h"
 #include "base/quotes.h"
@@ -13,8 +12,6 @@
 #include "base/trim.h"
 #include "duck/errors.h"
 #include "pgcatalog/engine/namespaces/session_scope.h"
-#include "statements/names/binding.h"
-#include "statements/parser/error_positions.h"
 
 namespace dlog::duck {
 namespace {
@@ -38,40 +35,32 @@ class RowsOfRebound final : public contract::Rows {
 
 class BoundStatement final : public contract::Statement {
   public:
-    BoundStatement(duckdb::ClientContext& context, std::string_view text,
-                   std::vector<names::Reference> references, BindingHooks hooks)
+    BoundStatement(duckdb::ClientContext& context, ClientSql sql, BindingHooks hooks,
+                   std::shared_ptr<contract::Statement> statement)
         : context_(context),
-          text_(text),
-          references_(std::move(references)),
-          hooks_(std::move(hooks)) {}
+          sql_(std::move(sql)),
+          hooks_(std::move(hooks)),
+          first_(std::move(statement)),
+          current_(first_) {}
 
     Result<void> bind() {
-        std::string bound;
         try {
-            hooks_.expect_no_failure();
-            auto result = names::bind(text_, references_, SessionScope(context_));
-            if (!result) return failure(std::move(result).error());
-            bound = *std::move(result);
+            if (sql_.names->is_current()) return {};
         } catch (const std::exception& thrown) {
             return failure(error_from(duckdb::ErrorData(thrown), {}));
         }
-        if (current_ && bound == bound_) return {};
-        auto prepared = hooks_.prepare(bound);
-        if (!prepared)
-            prepared.error().position =
-                parser::original_position(text_, bound, prepared.error().position);
-        if (!prepared) return std::unexpected(std::move(prepared).error());
+        ClientSql sql{sql_.text, std::make_shared<ClientNames>(context_, hooks_.expect_no_failure)};
+        DLOG_TRY_ASSIGN(auto prepared, hooks_.prepare(sql));
         const auto is_same = [](const contract::Column& one, const contract::Column& other) {
             return one.name == other.name && one.type == other.type && one.is_list == other.is_list;
         };
         // PostgreSQL's exact message: drivers match it and prepare the statement again.
-        if (first_ && !std::ranges::equal(columns(), (*prepared)->columns(), is_same))
+        if (!std::ranges::equal(columns(), prepared->columns(), is_same))
             return failure({.sqlstate = sqlstate::kFeatureNotSupported,
                             .message = "cached plan must not change result type",
                             .hint = "Prepare the statement again."});
-        current_ = *std::move(prepared);
-        if (!first_) first_ = current_;
-        bound_ = std::move(bound);
+        current_ = std::move(prepared);
+        sql_ = std::move(sql);
         return {};
     }
 
@@ -102,12 +91,10 @@ class BoundStatement final : public contract::Statement {
     }
 
     duckdb::ClientContext& context_;
-    const std::string text_;
-    const std::vector<names::Reference> references_;
+    ClientSql sql_;
     const BindingHooks hooks_;
-    std::string bound_;
     /// Owns the descriptions that the caller has received.
-    std::shared_ptr<contract::Statement> first_;
+    const std::shared_ptr<contract::Statement> first_;
     std::shared_ptr<contract::Statement> current_;
 };
 
@@ -121,16 +108,16 @@ Result<std::unique_ptr<contract::Statement>> prepare_bound(duckdb::ClientContext
         // DuckDB lists topic names, which start with the name of a created database.
         const std::string prefix = names::database_topic(SessionScope(context).database);
         if (!prefix.empty())
-            return hooks.prepare("SELECT regexp_replace(name, '^' || regexp_escape(" +
-                                 in_quotes(prefix, '\'') +
-                                 "), '') AS name FROM (SHOW TABLES) ORDER BY 1");
+            return hooks.prepare({"SELECT regexp_replace(name, '^' || regexp_escape(" +
+                                  in_quotes(prefix, '\'') +
+                                  "), '') AS name FROM (SHOW TABLES) ORDER BY 1"});
     }
-    std::vector<names::Reference> references = names::find_references(text);
-    if (references.empty()) return hooks.prepare(text);
-    auto statement =
-        std::make_unique<BoundStatement>(context, text, std::move(references), std::move(hooks));
-    DLOG_TRY(statement->bind());
-    return statement;
+    ClientSql sql{std::string(text),
+                  std::make_shared<ClientNames>(context, hooks.expect_no_failure)};
+    DLOG_TRY_ASSIGN(auto statement, hooks.prepare(sql));
+    if (sql.names->is_empty()) return statement;
+    return std::make_unique<BoundStatement>(context, std::move(sql), std::move(hooks),
+                                            std::move(statement));
 }
 
 }  // namespace dlog::duck

@@ -1,4 +1,4 @@
-/// Binds the names in a client's statement (statements/names/binding.h).
+/// A client's prepared statement, whose names are resolved again for each execution.
 #pragma once
 
 #include <functional>
@@ -7,13 +7,13 @@
 
 #include "contract/engine.h"
 #include "duck/duckdb.h"
+#include "pgcatalog/engine/namespaces/client_names.h"
 
 namespace dlog::duck {
 
 /// The session functions that a bound statement calls. They must outlive it.
 struct BindingHooks {
-    /// Prepares a statement that has full names.
-    std::function<contract::Result<std::unique_ptr<contract::Statement>>(std::string_view)> prepare;
+    std::function<contract::Result<std::unique_ptr<contract::Statement>>(const ClientSql&)> prepare;
     /// Throws if the transaction has failed.
     std::function<void()> expect_no_failure;
     std::function<void()> note_failure;

@@ -1,8 +1,10 @@
-#include "statements/names/binding.h"
+#include "translate/scopes/object_names.h"
 
 #include <set>
 
 #include <doctest/doctest.h>
+
+#include "statements/parser/parser.h"
 
 namespace dlog::names {
 namespace {
@@ -20,15 +22,38 @@ struct FixedDirectory : Directory {
     std::set<std::string> topics = {"s.", "s.t", "s.mood", "s.f__fn", "t", "p", "shop.."};
 };
 
-/// Returns the bound text, or the SQLSTATE. Checks that binding is idempotent.
+struct FixedNames : parser::NameSource {
+    FixedNames(std::vector<std::string> path, std::string database)
+        : scope{std::move(database), std::move(path), directory} {}
+    Binder& binder() override { return own; }
+    contract::Result<std::string> stored_form(std::string_view sql, bool /*is_body*/) override {
+        return duck::stored_form(sql, own);
+    }
+
+    FixedDirectory directory;
+    Scope scope;
+    Binder own{scope};
+};
+
+/// Returns the stored form, or the SQLSTATE. Checks that it is its own stored form.
 std::string bound(std::string_view sql, std::vector<std::string> path = {"s", "public"},
                   std::string database = "") {
-    FixedDirectory directory;
-    const Scope scope{std::move(database), std::move(path), directory};
-    const auto text = names::bind(sql, scope);
+    FixedNames names(std::move(path), std::move(database));
+    const auto text = names.stored_form(sql, false);
     if (!text) return text.error().sqlstate;
-    CHECK(names::bind(*text, scope).value_or("") == *text);
+    CHECK(names.stored_form(*text, false).value_or("") == *text);
     return *text;
+}
+
+/// Returns the name of an ALTER and its new name, the first name of a DROP, or the SQLSTATE.
+std::string names_in(std::string_view sql) {
+    FixedNames names({"s", "public"}, "");
+    const auto statement = parser::parse(sql, &names);
+    if (!statement) return statement.error().sqlstate;
+    const auto& definition = std::get<parser::Definition>((*statement)->body);
+    if (const auto* const drop = std::get_if<parser::Drop>(&definition)) return drop->names.at(0);
+    const auto& alter = std::get<parser::Alter>(definition);
+    return alter.name + ' ' + alter.first<parser::Rename>()->name;
 }
 
 TEST_CASE("a prefix is a namespace only if that exists") {
@@ -44,7 +69,6 @@ TEST_CASE("a prefix is a namespace only if that exists") {
 TEST_CASE("the default scope changes no statement without a schema") {
     for (const char* const sql :
          {"SELECT t.a FROM t, public.p, \"s.t\", \"x.y\", dlog.public.t WHERE public.t.a = f(1)",
-          "ALTER TABLE t RENAME TO \"x.y\"",
           "SELECT nextval('q'::regclass), nextval(a), a.lower()"})
         CHECK(bound(sql, {"ann", "public"}) == sql);
 }
@@ -52,28 +76,21 @@ TEST_CASE("the default scope changes no statement without a schema") {
 TEST_CASE("a table gets an alias only if the statement needs it") {
     CHECK(bound("FROM t, p, pg_class") == R"(FROM "s.t", p, pg_class)");
     CHECK(bound("SELECT t.a, s.t.b FROM s.t") == R"(SELECT t.a, "t".b FROM "s.t" AS "t")");
-    CHECK(bound("INSERT INTO t (t) VALUES (1)") == R"(INSERT INTO "s.t" (t) VALUES (1))");
-    CHECK(bound("INSERT INTO t VALUES (1) RETURNING s.t.a, abs(t.b), (SELECT t.c FROM p t)") ==
-          R"(INSERT INTO "s.t" VALUES (1) RETURNING  a, abs( b), (SELECT t.c FROM p t))");
+    CHECK(bound("SELECT s.t.* FROM s.t") == R"(SELECT "t".* FROM "s.t" AS "t")");
     CHECK(bound("SELECT s.t.a FROM t, public.t") ==
           R"(SELECT "s.t".a FROM "s.t" AS "s.t", public.t AS "public.t")");
 }
 
-TEST_CASE("keywords that do not introduce a table are recognized") {
-    for (const char* const sql :
-         {"SELECT extract(day FROM t), a IS NOT DISTINCT FROM t, 1 AS from, t FROM p ORDER BY a, t",
-          "WITH t AS (FROM p) FROM t JOIN p USING (t) FOR UPDATE OF p, t",
-          "ALTER TABLE p ADD FOREIGN KEY (t) REFERENCES p ON UPDATE CASCADE ON DELETE SET NULL",
-          "COPY p (t) FROM STDIN", "SHOW timezone"})
-        CHECK(bound(sql) == sql);
-}
-
 TEST_CASE("types, functions and names in strings are bound") {
     CHECK(bound("SELECT f(a::mood), nextval('t'::regclass) FROM query('FROM t')") ==
-          R"(SELECT "s.f"(a::"s.mood"), nextval('"s.t"') FROM query( 'FROM "s.t"'))");
-    CHECK(bound("ALTER TABLE p ALTER COLUMN type TYPE mood, ADD mood mood") ==
-          R"(ALTER TABLE p ALTER COLUMN type TYPE "s.mood", ADD mood "s.mood")");
-    CHECK(bound("ALTER TABLE p SET SCHEMA s") == R"(ALTER TABLE p RENAME TO "s.p")");
+          R"(SELECT "s.f"(a::"s.mood"), nextval('"s.t"') FROM query('FROM "s.t"'))");
+    CHECK(bound("NULL::STRUCT(a mood[])") == R"(NULL::STRUCT(a "s.mood"[]))");
+}
+
+TEST_CASE("a new name is in the schema of the old one") {
+    CHECK(names_in("ALTER TABLE t RENAME TO u") == "s.t s.u");
+    CHECK(names_in("ALTER TABLE p RENAME TO u") == "p u");
+    CHECK(names_in("ALTER TABLE p SET SCHEMA s") == "p s.p");
 }
 
 TEST_CASE("no name leaves a created database") {
@@ -85,19 +102,18 @@ TEST_CASE("no name leaves a created database") {
 }
 
 TEST_CASE("the temporary schema never means a stored object") {
-    CHECK(bound("DROP TABLE pg_temp.t") == "42P01");
-    CHECK(bound("ALTER TABLE temp.public.t ADD n INT") == "42P01");
-    CHECK(bound("DROP TABLE IF EXISTS pg_temp.t", {"public"}) ==
-          R"(DROP TABLE IF EXISTS public."pg_temp/t")");
-    CHECK(bound("CREATE SEQUENCE pg_temp.q") == "0A000");
-    CHECK(bound("ALTER TABLE t RENAME TO temp.u") == "0A000");
-    for (const char* const sql : {"CREATE TABLE pg_temp.t (n INT)", "SELECT temp.lower() FROM p"})
-        CHECK(bound(sql) == sql);
+    CHECK(names_in("DROP TABLE pg_temp.t") == "42P01");
+    CHECK(names_in("ALTER TABLE temp.public.t ADD n INT") == "42P01");
+    CHECK(names_in("DROP TABLE IF EXISTS pg_temp.t") == "pg_temp/t");
+    CHECK(names_in("CREATE SEQUENCE pg_temp.q") == "0A000");
+    CHECK(names_in("ALTER TABLE t RENAME TO temp.u") == "0A000");
+    CHECK(bound("SELECT temp.lower() FROM p") == "SELECT temp.lower() FROM p");
 }
 
 TEST_CASE("unbinding restores qualified names") {
     const HasNamespace exists = [](const std::string& topic) { return topic == "s."; };
-    CHECK(unbind(R"(SELECT nextval('"s.q"') FROM "s.t" AS t, p, "x.y")", exists, true) ==
+    const auto sql = duck::find_references(R"(SELECT nextval('"s.q"') FROM "s.t" AS t, p, "x.y")");
+    CHECK(unbind(sql, exists, [](const Reference& each) { return each.kind == Kind::kRelation; }) ==
           R"(SELECT nextval('s.q') FROM s.t AS t, public.p, public."x.y")");
 }
 
