@@ -45,8 +45,7 @@ def test_a_name_means_only_an_object_of_its_own_database_and_path():
         main.execute("SET search_path = a, public")
         assert answer(main, "SELECT t.w, p.w FROM t, public.t p") == "a|public"
         assert answer(main, "FROM main.query_table('t')") == "a"
-        # The scanner takes this FROM for a label.
-        assert answer(main, "SELECT w AS as FROM t") == "error 0A000"
+        assert answer(main, "SELECT w AS as FROM t") == "a"
 
 
 def test_ddl_fails_if_it_would_miss_an_object_that_the_user_may_not_describe(session):

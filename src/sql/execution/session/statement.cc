@@ -257,6 +257,7 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session,
     statement->text_ = text;
     statement->names_ = written.names;
     statement->tag_ = tag_of(*parser.statements[0]);
+    if (author == Author::kUser) only().query = sql.located_text(only());
     resolve_names(context, *parser.statements[0],
                   author == Author::kUser ? SqlOrigin::kClient : SqlOrigin::kEngine,
                   written.names.get());

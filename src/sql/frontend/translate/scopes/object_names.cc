@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -44,6 +45,8 @@ using NameForm = Reference::Form;
 
 /// Limits the nesting of queries in strings, each of which is parsed again.
 constexpr int kQueryStringDepthMax = 8;
+/// The fields of a STRUCT are searched once for each of their types.
+constexpr std::size_t kFieldBytesMax = 4096;
 
 /// Where a tree keeps a name: in up to four strings, or as an expression.
 struct NameSite {
@@ -83,6 +86,38 @@ std::optional<std::string> name_constant(const duckdb::ParsedExpression& express
     return duckdb::StringValue::Get(value);
 }
 
+/// The parser replaces `string` by VARCHAR and so on, even after a schema.
+bool is_same_builtin(const std::string& one, const std::string& other) {
+    const duckdb::LogicalTypeId type = duckdb::DefaultTypeGenerator::GetDefaultType(one);
+    return type != duckdb::LogicalTypeId::INVALID &&
+           type == duckdb::DefaultTypeGenerator::GetDefaultType(other);
+}
+
+/// The parser keeps no position for a type. Maps that of each `::`, CAST and string to the byte at
+/// which its type begins, where a string's type is the name before it.
+std::map<std::size_t, std::size_t> find_type_starts(std::string_view text) {
+    const auto byte = [&](const SqlToken& token) {
+        return static_cast<std::size_t>(token.text.data() - text.data());
+    };
+    std::map<std::size_t, std::size_t> starts;
+    std::vector<SqlToken> openers;
+    std::size_t name_start = 0;
+    SqlLexer lexer(text);
+    SqlToken second_last;
+    for (SqlToken last, token = lexer.next(); token.kind != SqlToken::Kind::kEnd;
+         second_last = std::exchange(last, std::exchange(token, lexer.next()))) {
+        if (token.kind == SqlToken::Kind::kString) starts[byte(token)] = name_start;
+        if (!token.is_sign('.') && !last.is_sign('.')) name_start = byte(token);
+        if (last.is_sign(':') && second_last.is_sign(':')) starts[byte(second_last)] = byte(token);
+        if (last.is("as") && !openers.empty() &&
+            (openers.back().is("cast") || openers.back().is("try_cast")))
+            starts[byte(openers.back())] = byte(token);
+        if (token.is_sign('(')) openers.push_back(last);
+        if (token.is_sign(')') && !openers.empty()) openers.pop_back();
+    }
+    return starts;
+}
+
 /// Lists the references of a statement, inner ones first, and their places in its tree. Their parts
 /// have the parser's spelling until `spell` is called.
 class NameCollector {
@@ -97,13 +132,13 @@ class NameCollector {
     std::vector<NameSite> sites;
 
     /// Gives a name the spelling and the bytes that it has in the text. The parser also generates
-    /// calls and casts, whose names mean a stored object only if that exists.
+    /// calls, whose names mean a stored object only if that exists.
     void spell(Reference& reference) {
         if (reference.form > NameForm::kUnaliased && reference.form != NameForm::kColumn) return;
-        if (read_name(reference)) return;
+        if (reference.kind == names::Kind::kType ? read_type(reference) : read_name(reference))
+            return;
         reference.begin = Reference::kNowhere;
-        if (reference.kind != names::Kind::kRelation && reference.role == names::Role::kUse)
-            reference.role = names::Role::kTentative;
+        if (reference.kind == names::Kind::kFunction) reference.role = names::Role::kTentative;
         for (std::string& part : reference.parts) part = folded(part);
     }
 
@@ -135,12 +170,44 @@ class NameCollector {
         for (const std::string& part : reference.parts) {
             if (!parts.empty() && !reader.take_sign('.')) return false;
             const SqlToken token = reader.peek();
-            if (!equal_ignoring_case(parts.emplace_back(token.value()), part)) return false;
+            parts.push_back(token.value());
+            if (!equal_ignoring_case(parts.back(), part) &&
+                !(reference.kind == names::Kind::kType && is_same_builtin(parts.back(), part)))
+                return false;
             reference.end = static_cast<std::size_t>(token.text.end() - text_.begin());
             reader.skip();
         }
         reference.parts = std::move(parts);
         return true;
+    }
+
+    /// Until then, `begin` is the position of the type's cast, and `end` counts the earlier fields
+    /// of the same type, as in `STRUCT(a mood, b mood)`.
+    bool read_type(Reference& type) {
+        if (!type_starts_) type_starts_ = find_type_starts(text_);
+        const auto start = type_starts_->find(type.begin);
+        if (start == type_starts_->end()) return false;
+        std::size_t earlier_count = type.end;
+        type.begin = start->second;
+        if (read_name(type)) return true;
+        SqlReader whole(text_.substr(start->second));
+        whole.skip();
+        const std::string_view fields = schema::take_bracketed(whole).value_or("");
+        if (fields.size() > kFieldBytesMax) return false;
+        bool follows_dot = false;
+        for (SqlReader reader(fields); !reader.is_at_end(); reader.skip()) {
+            Reference field = type;
+            field.begin = static_cast<std::size_t>(reader.peek().text.data() - text_.data());
+            if (std::exchange(follows_dot, reader.peek().is_sign('.')) || !read_name(field))
+                continue;
+            // A type follows the name of a field.
+            const SqlToken next = SqlLexer(text_.substr(field.end)).next();
+            if ((next.kind != SqlToken::Kind::kSign && !next.is("array")) || earlier_count-- > 0)
+                continue;
+            type = std::move(field);
+            return true;
+        }
+        return false;
     }
 
     void add(Reference reference, NameSite site) {
@@ -325,7 +392,7 @@ class NameCollector {
             add_function(call);
         } else if (expression.GetExpressionClass() == ExpressionClass::CAST) {
             const auto& cast = expression.Cast<duckdb::CastExpression>();
-            add_type(written_type(cast.cast_type));
+            add_cast_type(cast);
             const auto name = is_constant(*cast.child) ? name_constant(*cast.child) : std::nullopt;
             if (name && is_cast_to(cast, {"regclass"}))
                 add({.begin = byte_of(cast.child->GetQueryLocation()),
@@ -335,15 +402,34 @@ class NameCollector {
         }
     }
 
-    void add_type(const duckdb::TypeExpression* type) {
+    void add_cast_type(const duckdb::CastExpression& cast) {
+        // Neither a typed literal nor a cast that the parser generates has a position.
+        const bool is_written = cast.GetQueryLocation().IsValid();
+        const std::size_t first = references.size();
+        add_type(written_type(cast.cast_type),
+                 is_written ? names::Role::kUse : names::Role::kTentative);
+        std::map<names::Parts, std::size_t> counts;
+        for (Reference& type : std::span(references).subspan(first)) {
+            type.begin =
+                byte_of(is_written ? cast.GetQueryLocation() : cast.child->GetQueryLocation());
+            type.end = counts[type.parts]++;
+        }
+    }
+
+    void add_type(const duckdb::TypeExpression* type, names::Role role = names::Role::kUse) {
         if (type == nullptr) return;
-        for (const ExpressionTree& child : type->GetChildren())
-            if (child->GetExpressionClass() == ExpressionClass::TYPE)
-                add_type(&child->Cast<duckdb::TypeExpression>());
+        bool has_elements = false;
+        for (const ExpressionTree& child : type->GetChildren()) {
+            if (child->GetExpressionClass() != ExpressionClass::TYPE) continue;
+            add_type(&child->Cast<duckdb::TypeExpression>(), role);
+            has_elements = true;
+        }
         // DuckDB has no setters for these.
         const auto field = [](const std::string& part) { return const_cast<std::string*>(&part); };
-        add_name({field(type->GetCatalog()), field(type->GetSchema()), field(type->GetTypeName())},
-                 names::Kind::kType, names::Role::kUse, type->GetQueryLocation());
+        if (!has_elements)
+            add_name(
+                {field(type->GetCatalog()), field(type->GetSchema()), field(type->GetTypeName())},
+                names::Kind::kType, role);
     }
 
     /// Some built-in functions take a name, or a whole query, as their first argument.
@@ -383,6 +469,7 @@ class NameCollector {
     }
 
     const std::string_view text_;
+    std::optional<std::map<std::size_t, std::size_t>> type_starts_;
     std::optional<SourceText> source_;
     StatementWalk walk_;
 };
