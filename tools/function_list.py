@@ -33,14 +33,13 @@ DIFFERENCES = {
     "exp": "Returns `double precision`, even for a `numeric` argument.",
     "avg ln log log10 pow power sqrt stddev stddev_pop stddev_samp var_pop var_samp variance":
         "A `numeric` result is [rounded to 18 decimal places](../guides/sql/sql.md#numeric-types-and-precision).",
-    "generate_series": "Does not accept `numeric`.",
+    "generate_series": "A `numeric` series needs a decimal literal or a cast among its arguments.",
     "bit_length ntile": "Integers are `bigint`.",
     "factorial": "Up to 33.",
     "lower upper": "Support all Unicode letters, although strings sort in byte order.",
     "sha256": "Also accepts `text`, and then returns hexadecimal `text`, as in DuckDB.",
     "string_agg": "Does not accept `bytea`.",
     "array_fill": "Creates only one-dimensional arrays.",
-    "array_to_json row_to_json": "There is no second argument for line breaks.",
     "pg_typeof": "Returns a string, and reports `text` for a `varchar`.",
 }
 OWN = {

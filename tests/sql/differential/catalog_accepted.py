@@ -59,7 +59,7 @@ ACCEPTED: dict[str, list[Accepted]] = {
         Accepted("cot|atan2d|to_char|width_bucket", r"cot\('0'|'(-0|1e-307|1e308)'::float",
                  "Poles, negative zero, subnormal results, and an overflow in PostgreSQL 15."),
         Accepted("::numeric", r"'1e-30?7'::float.*-> '0'", "A float is rounded to NUMERIC's 18 decimal places."),
-        Accepted(r"\^|pow", "^rejects.*more than 20 digits", "NUMERIC has 38 digits."),
+        Accepted(r"\^|pow", "^rejects.*(more than 20 digits|too small for 18)", "NUMERIC has 38 digits."),
         Accepted(r"exp\(numeric", "^value", "The result is a float8, because 38 digits would end at exp(46)."),
         Accepted("gcd|lcm|to_char|to_number", "^accepts.*PostgreSQL: 22003", "The result has a wider type."),
         Accepted("ntile", "", "PostgreSQL reads the argument only in the first row, and DuckDB in each."),

@@ -297,7 +297,7 @@ TABLE named_today;
 
 -- date and time input
 SELECT date 'J2451187', timestamptz 'J2451187.5-08', date '1999.008', date '990108', date '1999 08 Jan';
-SELECT time '040506.5', timetz 'T0405-08', time '01:02'::interval, interval '-1 hour'::time;
+SELECT time '040506.5', timetz 'T040506-08', time '01:02'::interval, interval '-1 hour'::time;
 SELECT timestamptz '2011-03-27 02:30 MSK', timestamptz '2016-05-01 02:45 VET';
 SELECT date '4714-11-23 BC';
 SELECT timestamp '2000-01-01' - interval '2483590 days';

@@ -178,6 +178,12 @@ def test_hostile_arguments_are_refused(dlog):
         assert answer(dlog, "SELECT " + expression) == "error " + state, expression
 
 
+def test_a_relative_time_cannot_be_stored_in_a_definition(dlog):
+    for sql in ["CREATE TABLE stamped (at TIMESTAMP DEFAULT 'now')", "CREATE TABLE dated (d DATE CHECK (d < 'today'))",
+                "CREATE VIEW overdue AS SELECT now() < 'tomorrow' AS yes"]:
+        assert answer(dlog, sql) == "error 0A000", sql
+
+
 def test_sleep_can_be_cancelled(node):
     with connect(node) as connection, concurrent.futures.ThreadPoolExecutor(1) as pool:
         sleeping = pool.submit(answer, connection, f"SELECT pg_sleep({2 * PATIENCE_S})")

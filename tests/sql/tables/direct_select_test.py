@@ -199,10 +199,11 @@ def test_a_prepared_page_follows_settings(sql):
     sql.execute("SET TimeZone = 'Asia/Tokyo'; SET default_null_order = 'nulls_first'")
     assert [rows(sql, early), rows(sql, first)] == [[], [(2,)]]
     before = rows(sql, "SELECT now()::TEXT")[0][0]
+    # A cached plan would keep the first value of this literal.
+    until_now = "SELECT id FROM times WHERE id > 2 AND at <= 'now'"
+    assert not is_direct(sql, until_now)
     sql.execute("INSERT INTO times VALUES (0 + 3, now())")
-    # If this literal were accepted, a cached plan would keep its first value.
-    with pytest.raises(psycopg.errors.InvalidDatetimeFormat):
-        rows(sql, "SELECT id FROM times WHERE id > 0 AND at <= 'now'")
+    assert rows(sql, until_now) == [(3,)]
     last = "SELECT id FROM times ORDER BY id DESC LIMIT 1"
     assert rows(sql, last) == [(3,)]
     sql.execute(f"SET as_of = '{before}'")

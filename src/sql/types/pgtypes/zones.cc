@@ -204,7 +204,7 @@ std::int32_t offset_at_local(contract::TimeZone& zone, std::int64_t local_us) {
     const bool is_later = zone.offset_s(local_us - later_s * kSecondUs) == later_s;
     if (is_later) return later_s;
     const std::int32_t earlier_s = zone.offset_s(local_us - kDayUs);
-    // An abbreviation has the meaning that it had at the instant to which the time resolves.
+    // MSK has the meaning that it had at the instant to which the time resolves.
     const Abbreviation* const known = find_abbreviation(zone.name());
     if (known == nullptr || known->zone.empty()) return earlier_s;
     return zone.offset_s(local_us - earlier_s * kSecondUs);

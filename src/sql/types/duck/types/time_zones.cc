@@ -117,18 +117,6 @@ class MoscowStandardTime final : public contract::TimeZone {
     const std::string name_ = "MSK";
 };
 
-/// An abbreviation whose offset has changed over the years, such as VET.
-class AbbreviatedZone final : public contract::TimeZone {
-  public:
-    AbbreviatedZone(std::string_view name, ZonePtr rules) : name_(name), rules_(std::move(rules)) {}
-    const std::string& name() const override { return name_; }
-    std::int32_t offset_s(std::int64_t utc_us) override { return rules_->offset_s(utc_us); }
-
-  private:
-    const std::string name_;
-    const ZonePtr rules_;
-};
-
 ZonePtr load_zone(ClientContext& context, const std::string& name) {
     if (name == "UTC" || name == "Etc/UTC") return std::make_shared<pgtypes::FixedZone>(name, 0);
     // The session's own connection may be running a statement.
@@ -176,9 +164,7 @@ ZonePtr find_any_zone(ClientContext& context, std::string_view name) {
         return std::make_shared<pgtypes::FixedZone>(std::string(name), *offset_s);
     if (equal_ignoring_case(name, "MSK")) return std::make_shared<MoscowStandardTime>();
     const pgtypes::Abbreviation* const abbreviation = pgtypes::find_abbreviation(name);
-    if (abbreviation == nullptr) return find_iana_zone(context, name);
-    const ZonePtr rules = find_iana_zone(context, abbreviation->zone);
-    return rules ? std::make_shared<AbbreviatedZone>(name, rules) : nullptr;
+    return find_iana_zone(context, abbreviation == nullptr ? name : abbreviation->zone);
 }
 
 class SessionZones final : public contract::TimeZones {
