@@ -282,31 +282,42 @@ class CopiedRowsStatement final : public contract::Statement {
     std::unique_ptr<DuckStatement> insert_;
 };
 
+bool is_generated_target(const TargetColumn& column) {
+    return column.kind == TargetColumn::Kind::kGenerated;
+}
+
 /// Returns the list of the table's columns that are not generated. Empty if none is generated.
-std::string ungenerated_columns(ClientContext& context, const parser::CopiedRows& rows) {
+std::string ungenerated_columns(const TargetColumns& targets) {
     std::string list;
-    bool has_generated = false;
-    for (const TargetColumn& column :
-         target_columns(context, rows.table.contains('.') ? "public" : "", rows.name)) {
-        if (column.kind == TargetColumn::Kind::kGenerated)
-            has_generated = true;
-        else
+    if (std::ranges::none_of(targets, is_generated_target)) return list;
+    for (const TargetColumn& column : targets)
+        if (!is_generated_target(column))
             list += (list.empty() ? "" : ", ") + ddl::quoted(column.name);
-    }
-    return has_generated ? list : "";
+    return list;
+}
+
+void expect_ungenerated(const TargetColumns& targets, const std::string& column) {
+    const auto target = std::ranges::find(targets, column, &TargetColumn::name);
+    if (target != targets.end() && is_generated_target(*target))
+        raise("42P10",  // invalid_column_reference
+              "column " + ddl::quoted(column) + " is a generated column",
+              "Generated columns cannot be used in COPY.");
 }
 
 }  // namespace
 
 std::unique_ptr<contract::Statement> prepare_copied_rows(DuckSession& session,
                                                          const parser::CopiedRows& rows) {
-    const std::string columns =
-        rows.columns.empty() ? ungenerated_columns(session.context(), rows) : rows.columns;
+    const TargetColumns targets =
+        target_columns(session.context(), rows.table.contains('.') ? "public" : "", rows.name);
+    const std::string columns = rows.columns.empty() ? ungenerated_columns(targets) : rows.columns;
     if (rows.is_query && columns.empty()) return nullptr;
     auto select = DuckStatement::prepare(
         session, "SELECT " + (columns.empty() ? "*" : columns) + " FROM " + rows.table);
     if (rows.is_query) return select;
     if (select->columns().empty()) return nullptr;
+    for (const contract::Column& column : select->columns())
+        expect_ungenerated(targets, column.name);
     const std::string insert =
         ImportedRows::insert_text(columns.empty() ? rows.table : rows.table + " (" + columns + ')');
     const contract::TopicPtr topic = value_or_raise(log_of(session.context()).find(rows.name));

@@ -164,6 +164,7 @@ class ClauseReader {
             reject(clause.strength + " is not allowed with DISTINCT clause");
         if (!select.groups.group_expressions.empty() || select.having)
             reject(clause.strength + " is not allowed with GROUP BY clause");
+        if (select.qualify) reject(clause.strength + " is not supported with WITH TIES or QUALIFY");
         std::vector<std::string> missing = clause.tables;
         lock(select, *select.from_table, clause, missing);
         if (!missing.empty())

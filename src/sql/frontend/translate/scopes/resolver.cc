@@ -94,13 +94,17 @@ ExpressionTree whole_row(const FromItem& item, const NameScope& scope) {
 
 /// Tables of different schemas may have the same name (PostgreSQL's `checkNameSpaceConflicts`).
 void check_table_names(const FromList& left, const FromList& right) {
-    const auto is_table = [](const FromItem& item) {
-        return item.ref == nullptr || item.ref->type == TableReferenceType::BASE_TABLE;
+    // A table of a schema has got its own name as an alias when its name was bound.
+    const auto has_own_name = [](const FromItem& item) {
+        if (item.ref == nullptr || item.ref->type != TableReferenceType::BASE_TABLE) return false;
+        const auto& table = item.ref->Cast<duckdb::BaseTableRef>();
+        return table.alias.empty() ||
+               lower_ascii(table.table_name).ends_with(lower_ascii(table.alias));
     };
     for (const FromItem* const item : right.items())
         for (const FromItem* const other : left.find_items(item->name))
             if (item->has_written_name && other->has_written_name && item->name == other->name &&
-                !(is_table(*item) && is_table(*other) &&
+                !(has_own_name(*item) && has_own_name(*other) &&
                   (item->topic != other->topic || item->is_open)))
                 raise("42712",  // duplicate_alias
                       "table name " + in_quotes(item->name, '"') + " specified more than once");
