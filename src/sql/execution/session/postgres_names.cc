@@ -26,6 +26,7 @@
 #include "pgcatalog/engine/pg_catalog.h"
 #include "pgcatalog/engine/session_catalog.h"
 #include "session/known_relations.h"
+#include "session/row_ids.h"
 #include "statements/parser/fragments.h"
 #include "tables/transaction.h"
 #include "translate/column_names.h"
@@ -162,16 +163,6 @@ const ParsedExpression& selected_value(const ParsedExpression& expression) {
         query.type != duckdb::QueryNodeType::SELECT_NODE)
         return expression;
     return *query.Cast<duckdb::SelectNode>().select_list.at(0);
-}
-
-duckdb::InsertStatement* insert_of(duckdb::SQLStatement& statement) {
-    if (statement.type == duckdb::StatementType::EXPLAIN_STATEMENT)
-        return insert_of(*statement.Cast<duckdb::ExplainStatement>().stmt);
-    if (statement.type == duckdb::StatementType::PREPARE_STATEMENT)
-        return insert_of(*statement.Cast<duckdb::PrepareStatement>().statement);
-    return statement.type == duckdb::StatementType::INSERT_STATEMENT
-               ? &statement.Cast<duckdb::InsertStatement>()
-               : nullptr;
 }
 
 /// DuckDB's parser drops the alias of an INSERT's target unless the statement has ON CONFLICT.
@@ -353,7 +344,7 @@ class Resolver {
 void resolve_names(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
                    SqlOrigin origin, ClientNames* names) {
     // RETURNING needs the target's alias, which it may also get with its full name.
-    duckdb::InsertStatement* const insert = insert_of(statement);
+    auto* const insert = dynamic_cast<duckdb::InsertStatement*>(&innermost_statement(statement));
     const bool lacks_target = insert && !insert->table_ref && !insert->returning_list.empty();
     if (lacks_target) restore_insert_alias(*insert, statement.query);
     if (names != nullptr) names->bind(statement);

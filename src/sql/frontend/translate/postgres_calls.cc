@@ -446,7 +446,7 @@ void take_whole_rows(FunctionExpression& call, std::string_view text) {
 std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
     auto& call = expression->Cast<FunctionExpression>();
     std::string name = call.function_name;
-    if (name.contains("json") || name == "count_star" || name == "array_agg")
+    if (name.contains("json") || name == "count_star" || name == "count" || name == "array_agg")
         take_whole_rows(call, text);
     const std::size_t count = call.children.size();
     if (name == "unnest") translate_unnest(call);

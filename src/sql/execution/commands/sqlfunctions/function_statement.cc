@@ -1,8 +1,10 @@
 #include "commands/sqlfunctions/function_statement.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/joined.h"
 #include "base/sqlstate.h"
 #include "commands/sqlfunctions/calls.h"
@@ -123,6 +125,9 @@ class FunctionChange {
     void check_not_builtin(const std::string& name) {
         const names::Name parts = SessionScope(context_).split(name);
         bool is_taken = value_or_raise(database_.find(schema::function_topic_of(name))) != nullptr;
+        // DuckDB's parser replaces calls of these, whatever their schema.
+        constexpr std::array kSyntax = {"if", "ifnull", "date", "count", "construct_array"};
+        is_taken |= std::ranges::contains(kSyntax, lower_ascii(parts.object));
         if (parts.schema == names::kPublic)
             context_.RunFunctionInTransaction(
                 [&] { is_taken |= is_builtin_function(context_, parts.object); });

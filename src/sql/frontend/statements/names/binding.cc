@@ -94,8 +94,9 @@ Result<Binding> bind_name(const Reference& reference, Binder& binder) {
 /// The tables of one name that have no alias.
 struct Namesakes {
     std::set<std::string> schemas;
-    /// How often the statement has the name, apart from the references to tables.
-    std::ptrdiff_t mention_count = 0;
+    /// How often the statement has the name, and at which bytes that is a reference to a table.
+    std::size_t word_count = 0;
+    std::set<std::size_t> references;
     /// A column is written as `schema.table.column`.
     bool is_qualified = false;
 
@@ -129,20 +130,21 @@ void add_aliases(std::string_view sql, std::span<const Reference> references, Bi
     for (const Reference& each : references)
         if (Namesakes* const table = namesakes_of(each)) {
             table->is_qualified |= each.form == Form::kColumn;
-            table->mention_count -= each.form <= Form::kUnaliased && each.begin != each.kNowhere;
+            if (each.form <= Form::kUnaliased && each.begin != Reference::kNowhere)
+                table->references.insert(each.begin);
         }
     // The parser drops some mentions, such as that of `row_to_json(t.*)`.
     SqlLexer lexer(sql);
     for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next())
         if (const auto table = tables.find(lower_ascii(token.value())); table != tables.end())
-            ++table->second.mention_count;
+            ++table->second.word_count;
     for (std::size_t i = 0; i < references.size(); ++i) {
         const Reference& each = references[i];
         const Namesakes* const table = namesakes_of(each);
         if (table == nullptr) continue;
-        const bool needs_alias = each.form == Form::kUnaliased &&
-                                 (bindings[i].topic || table->needs_schema()) &&
-                                 (table->mention_count > 0 || table->is_qualified);
+        const bool needs_alias =
+            each.form == Form::kUnaliased && (bindings[i].topic || table->needs_schema()) &&
+            (table->word_count > table->references.size() || table->is_qualified);
         if (needs_alias || each.form == Form::kColumn)
             bindings[i].alias = table->alias(schema_of(each), each.parts.back());
     }

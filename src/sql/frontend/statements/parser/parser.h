@@ -27,8 +27,8 @@ struct Statement {
 
 /// Returns null for a statement that is DuckDB's, which its leading keywords mostly show. Fails
 /// with 42601 and the position of the unexpected token, and with 0A000 for a form of PostgreSQL's
-/// that DLog lacks. It takes linear time and does not recurse. Without `source`, names must be full
-/// names.
+/// that DLog lacks. The grammar takes linear time and does not recurse. Without `source`, names
+/// must be full names.
 [[nodiscard]] contract::Result<std::shared_ptr<const Statement>> parse(
     std::string_view text, NameSource* source = nullptr);
 

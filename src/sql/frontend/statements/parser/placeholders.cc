@@ -8,6 +8,7 @@
 #include "base/parse_number.h"
 #include "base/sql_lexer.h"
 #include "base/sql_reader.h"
+#include "base/trim.h"
 #include "statements/parser/tokens.h"
 
 namespace dlog::parser {
@@ -50,7 +51,8 @@ bool may_need_stand_ins(std::string_view text) {
             (c == 'i' && is_here("interval")) || (c == 'v' && is_here("variadic")) ||
             (c == 'o' && is_here("overriding")) || (c == 'u' && is_here("using")) ||
             (c == 't' && is_here("ties")) || (c == 'e' && is_here("exists")) ||
-            (c == 'w' && is_here("within")) || (c == '*' && at > 0 && text[at - 1] == '.') ||
+            (c == 'w' && is_here("within")) ||
+            (c == '.' && trim(text.substr(at + 1, 8)).starts_with('*')) ||
             (c == 'c' && (is_here("constraint") || is_here("cypher"))) ||
             (c == 's' && (is_here("similar") || is_here("symmetric") || is_here("sparql"))))
             return true;

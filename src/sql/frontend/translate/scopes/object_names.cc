@@ -4,6 +4,7 @@
 #include <initializer_list>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -23,13 +24,13 @@
 #include "base/quotes.h"
 #include "base/sql_reader.h"
 #include "base/sqlstate.h"
-#include "base/trim.h"
 #include "base/utf8.h"
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
 #include "schema/sql_parts.h"
 #include "statements/parser/placeholders.h"
+#include "statements/parser/tokens.h"
 #include "translate/parsing.h"
 #include "translate/postgres_sql.h"
 #include "translate/scopes/source_text.h"
@@ -46,7 +47,7 @@ using NameForm = Reference::Form;
 /// Limits the nesting of queries in strings, each of which is parsed again.
 constexpr int kQueryStringDepthMax = 8;
 /// The fields of a STRUCT are searched once for each of their types.
-constexpr std::size_t kFieldBytesMax = 4096;
+constexpr std::size_t kLocatedFieldsMax = 64;
 
 /// Where a tree keeps a name: in up to four strings, or as an expression.
 struct NameSite {
@@ -139,7 +140,11 @@ class NameCollector {
             return;
         reference.begin = Reference::kNowhere;
         if (reference.kind == names::Kind::kFunction) reference.role = names::Role::kTentative;
-        for (std::string& part : reference.parts) part = folded(part);
+        for (std::string& part : reference.parts)
+            if (part != lower_ascii(part))
+                part = (reference.kind == names::Kind::kRelation ? source().target_name(part)
+                                                                 : source().identifier(part))
+                           .name;
     }
 
     /// Sets the bytes of a string or an argument, whose `begin` is that of its call until then.
@@ -157,11 +162,7 @@ class NameCollector {
     }
 
   private:
-    std::string folded(const std::string& name) {
-        if (name == lower_ascii(name)) return name;
-        if (!source_) source_.emplace(text_);
-        return source_->identifier(name).name;
-    }
+    const SourceText& source() { return source_ ? *source_ : source_.emplace(text_); }
 
     bool read_name(Reference& reference) const {
         if (reference.begin >= text_.size()) return false;
@@ -193,7 +194,6 @@ class NameCollector {
         SqlReader whole(text_.substr(start->second));
         whole.skip();
         const std::string_view fields = schema::take_bracketed(whole).value_or("");
-        if (fields.size() > kFieldBytesMax) return false;
         bool follows_dot = false;
         for (SqlReader reader(fields); !reader.is_at_end(); reader.skip()) {
             Reference field = type;
@@ -295,11 +295,13 @@ class NameCollector {
             for (ExpressionTree& key : index.parsed_expressions) walk_.visit(key);
             for (ExpressionTree& key : index.expressions) walk_.visit(key);
         } else if (info.type == MACRO_ENTRY || info.type == TABLE_MACRO_ENTRY) {
-            for (const auto& macro : info.Cast<duckdb::CreateMacroInfo>().macros)
+            for (const auto& macro : info.Cast<duckdb::CreateMacroInfo>().macros) {
+                for (auto& [name, value] : macro->default_parameters) walk_.visit(value);
                 if (macro->type == duckdb::MacroType::SCALAR_MACRO)
                     walk_.visit(macro->Cast<duckdb::ScalarMacroFunction>().expression);
                 else
                     walk_.visit(*macro->Cast<duckdb::TableMacroFunction>().query_node);
+            }
         }
     }
 
@@ -351,10 +353,12 @@ class NameCollector {
         const auto& table = ref.Cast<duckdb::BaseTableRef>();
         const std::string* const with_query = walk_.with_query_of(table);
         if (with_query == nullptr) return add_table(ref);
+        if (*with_query == table.table_name && *with_query == lower_ascii(*with_query)) return;
         // DuckDB ignores the case of a WITH query's name, even in quotes.
         Reference written{.begin = byte_of(ref.query_location), .parts = {table.table_name}};
         spell(written);
-        if (written.parts[0] != folded(*with_query)) add_table(ref, names::Role::kTentative);
+        if (written.parts[0] != source().with_query_name(*with_query).name)
+            add_table(ref, names::Role::kTentative);
     }
 
     void add_table_function(duckdb::ParsedExpression& function, bool visits_arguments) {
@@ -408,6 +412,7 @@ class NameCollector {
         const std::size_t first = references.size();
         add_type(written_type(cast.cast_type),
                  is_written ? names::Role::kUse : names::Role::kTentative);
+        if (references.size() - first > kLocatedFieldsMax) return;
         std::map<names::Parts, std::size_t> counts;
         for (Reference& type : std::span(references).subspan(first)) {
             type.begin =
@@ -541,23 +546,28 @@ void bind_site(const NameSite& site, const Reference& reference, const names::Bi
     }
 }
 
-/// Whether the word before this byte takes a table that cannot have an alias, as in `TABLE t`.
-bool forbids_alias(std::string_view text, std::size_t at) {
-    const std::string before = lower_ascii(
-        trim(text.substr(at - std::min<std::size_t>(at, 200), std::min<std::size_t>(at, 200))));
-    const std::string_view word =
-        std::string_view(before).substr(before.find_last_not_of("abcdefghijklmnopqrstuvwxyz_") + 1);
-    return word == "table" || word == "pivot" || word == "unpivot" || word == "describe" ||
-           word == "summarize";
+/// Returns the bytes at which a table could not have an alias, as in `TABLE t`.
+std::set<std::size_t> find_bare_tables(std::string_view text) {
+    std::set<std::size_t> starts;
+    SqlLexer lexer(text);
+    for (SqlToken last, token = lexer.next(); token.kind != SqlToken::Kind::kEnd;
+         last = std::exchange(token, lexer.next()))
+        if (parser::is_any(last, {"table", "pivot", "unpivot", "describe", "summarize"}))
+            starts.insert(static_cast<std::size_t>(token.text.data() - text.data()));
+    return starts;
+}
+
+/// Tells a query from an expression. One that begins with a parenthesis parses as both.
+bool is_whole_query(std::string_view sql) {
+    SqlReader reader(sql);
+    return parser::is_any(reader.peek(), {"select", "with", "from", "table", "describe", "desc",
+                                          "show", "summarize", "pivot", "unpivot"}) ||
+           (reader.take({"values"}) && reader.take_sign('('));
 }
 
 /// Throws if the text does not parse. The position of an error refers to `sql`.
 names::ReferencingSql parse_references(std::string_view sql) {
-    SqlReader start(sql);
-    const bool is_query = start.take({"select"}) || start.take({"with"}) || start.take({"from"}) ||
-                          start.take({"table"}) || (start.take({"values"}) && start.take_sign('('));
-    // This also works for a query that begins with a parenthesis.
-    const std::string prefix = is_query ? "" : "SELECT ";
+    const std::string prefix = is_whole_query(sql) ? "" : "SELECT ";
     const std::string query = prefix + std::string(sql);
     duckdb::Parser parser;
     try {
@@ -573,6 +583,7 @@ names::ReferencingSql parse_references(std::string_view sql) {
     }
     NameCollector collector(*parser.statements[0]);
     names::ReferencingSql found{parser.statements[0]->query.substr(prefix.size())};
+    const std::set<std::size_t> bare_tables = find_bare_tables(found.text);
     for (Reference& each : collector.references) {
         const bool is_name = each.form <= NameForm::kUnaliased || each.form == NameForm::kColumn;
         is_name ? collector.spell(each) : collector.locate_argument(each);
@@ -582,7 +593,7 @@ names::ReferencingSql parse_references(std::string_view sql) {
         }
         each.begin -= prefix.size();
         each.end -= prefix.size();
-        if (each.form == NameForm::kUnaliased && forbids_alias(found.text, each.begin))
+        if (each.form == NameForm::kUnaliased && bare_tables.contains(each.begin))
             each.form = NameForm::kPlain;
     }
     found.references = std::move(collector.references);
@@ -597,6 +608,9 @@ names::ReferencingSql parse_references(std::string_view sql) {
 }
 
 std::string stored_form_at(std::string_view sql, names::Binder& binder, int depth) {
+    // Only these characters can qualify a name, or need an escape.
+    const auto is_plain = [](char c) { return c > 0 && c != '.' && c != '"' && c != '$'; };
+    if (binder.is_default() && std::ranges::all_of(sql, is_plain)) return std::string(sql);
     if (depth > kQueryStringDepthMax)
         raise(sqlstate::kProgramLimitExceeded, "queries in strings are nested too deeply");
     const names::ReferencingSql parsed = parse_references(sql);
@@ -647,9 +661,6 @@ void bind_object_names(duckdb::SQLStatement& statement,
 }
 
 contract::Result<std::string> stored_form(std::string_view sql, names::Binder& binder) {
-    // Only these characters can qualify a name, or need an escape.
-    const auto is_plain = [](char c) { return c > 0 && c != '.' && c != '"' && c != '$'; };
-    if (binder.is_default() && std::ranges::all_of(sql, is_plain)) return std::string(sql);
     try {
         return stored_form_at(sql, binder, 0);
     } catch (const std::exception& thrown) {

@@ -251,7 +251,7 @@ class ColumnResolver {
 
     void visit(duckdb::CommonTableExpressionMap& with, const NameScope* outer) {
         for (const auto& [written, table] : with.map) {
-            ctes_.begin_definition({.name = source_.identifier(written).name,
+            ctes_.begin_definition({.name = source_.with_query_name(written).name,
                                     .definition = table.get(),
                                     .outer = outer});
             QueryOutputs outputs{.is_open = true};
@@ -285,7 +285,7 @@ class ColumnResolver {
             auto& recursive = query.Cast<duckdb::RecursiveCTENode>();
             fold(recursive.aliases);
             outputs = renamed(visit(*recursive.left, outer), recursive.aliases);
-            ctes_.add({source_.identifier(recursive.ctename).name, outputs});
+            ctes_.add({source_.with_query_name(recursive.ctename).name, outputs});
             visit(*recursive.right, outer);
         }
         ctes_.keep_first(cte_count);

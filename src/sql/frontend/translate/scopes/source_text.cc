@@ -5,10 +5,11 @@
 #include <optional>
 
 #include "base/ascii.h"
-#include "base/sql_reader.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
+#include "schema/sql_parts.h"
 #include "statements/parser/placeholders.h"
+#include "statements/parser/tokens.h"
 
 namespace dlog::duck {
 
@@ -61,6 +62,37 @@ std::vector<Identifier> SourceText::identifiers(const std::vector<std::string>& 
         reader.take_sign('.');
     }
     return found;
+}
+
+Identifier SourceText::identifier_where(const std::string& name,
+                                        bool (*is_it)(const SqlToken&, SqlReader)) const {
+    if (!quoted_.contains(name) || !words_.contains(name)) return identifier(name);
+    SqlToken before;
+    for (SqlReader reader(text_); !reader.is_at_end();) {
+        const SqlToken token = reader.peek();
+        const auto read = reader.take_name();
+        if (!read) reader.skip();
+        if (read == name && is_it(before, reader))
+            return {token.value(), token.kind == SqlToken::Kind::kName};
+        // A qualified name counts from its start.
+        if (!token.is_sign('.') && !reader.peek().is_sign('.')) before = token;
+    }
+    return identifier(name);
+}
+
+Identifier SourceText::with_query_name(const std::string& name) const {
+    return identifier_where(name, [](const SqlToken& before, SqlReader after) {
+        if (!parser::is_any(before, {"with", "recursive"}) && !before.is_sign(',')) return false;
+        (void)schema::take_identifiers(after);
+        return after.take({"as"}) &&
+               (after.take_sign('(') || after.take({"materialized"}) || after.take({"not"}));
+    });
+}
+
+Identifier SourceText::target_name(const std::string& name) const {
+    return identifier_where(name, [](const SqlToken& before, SqlReader /*after*/) {
+        return parser::is_any(before, {"into", "table", "view", "exists"});
+    });
 }
 
 Identifier SourceText::table_name(const std::vector<std::string>& parts,

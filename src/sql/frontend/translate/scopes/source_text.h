@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/sql_reader.h"
 #include "duck/duckdb.h"
 
 namespace dlog::duck {
@@ -34,6 +35,10 @@ class SourceText {
     /// For the parts of the dotted name that starts at byte `at`.
     [[nodiscard]] std::vector<Identifier> identifiers(const std::vector<std::string>& parts,
                                                       duckdb::optional_idx at) const;
+    /// Like `identifier`, but reads the name where a WITH query is defined with it.
+    [[nodiscard]] Identifier with_query_name(const std::string& name) const;
+    /// Like `identifier`, but reads the name where the statement creates or inserts into it.
+    [[nodiscard]] Identifier target_name(const std::string& name) const;
     /// Like the last of `identifiers`, but also for a full name that has replaced the written one.
     [[nodiscard]] Identifier table_name(const std::vector<std::string>& parts,
                                         duckdb::optional_idx at) const;
@@ -52,6 +57,10 @@ class SourceText {
     [[nodiscard]] std::size_t end_of_join(std::size_t at) const;
 
   private:
+    /// For a name that has both forms, takes the first place at which `is_it` holds.
+    Identifier identifier_where(const std::string& name,
+                                bool (*is_it)(const SqlToken& before, SqlReader after)) const;
+
     struct Range {
         std::size_t begin = 0;
         std::size_t end = 0;
