@@ -135,6 +135,25 @@ INSERT INTO c.t (v) VALUES ('renamed') RETURNING id
 INSERT INTO c.t (v) VALUES ('renamed')
 INSERT INTO b.t (v, n) VALUES ('b', 99)
 SELECT m::text FROM c.feelings WHERE m > 'low'::c.mood
+-- What the parser drops, copies or respells
+CREATE SCHEMA p
+CREATE TABLE p.orders (x INT)
+INSERT INTO p.orders VALUES (1)
+SELECT CASE (SELECT orders.x FROM p.orders) WHEN 3 THEN 'c' WHEN 1 THEN 'inner' WHEN 2 THEN 'outer' END FROM (SELECT 2 x) orders
+SELECT count(p.orders.*) FROM p.orders
+SELECT p . orders . * FROM p.orders
+CREATE TABLE p.Copy1 AS SELECT x AS "Copy1" FROM p.orders
+SELECT * FROM p."copy1"
+CREATE VIEW p.v AS TABLE /* a table */ p.orders UNION SELECT orders.x FROM /* the table */ p.orders
+SELECT * FROM p.v
+CREATE TYPE p.string AS ENUM ('z', 'a')
+CREATE VIEW p.typed AS SELECT 'z'::p.string < CAST('a' AS p.string) AS less, p.string 'a'::text AS a
+SELECT * FROM p.typed
+SET search_path = p
+WITH Orders AS (SELECT * FROM orders WHERE x = 2) SELECT count(*) AS "Orders" FROM Orders
+WITH "Orders" AS (SELECT 5 AS x) SELECT x FROM Orders
+RESET search_path
+DROP SCHEMA p CASCADE
 -- Dropping
 BEGIN
 CREATE SCHEMA undone

@@ -344,7 +344,10 @@ class Resolver {
 void resolve_names(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
                    SqlOrigin origin, ClientNames* names) {
     // RETURNING needs the target's alias, which it may also get with its full name.
-    auto* const insert = dynamic_cast<duckdb::InsertStatement*>(&innermost_statement(statement));
+    duckdb::SQLStatement& write = innermost_statement(statement);
+    auto* const insert = write.type == duckdb::StatementType::INSERT_STATEMENT
+                             ? &write.Cast<duckdb::InsertStatement>()
+                             : nullptr;
     const bool lacks_target = insert && !insert->table_ref && !insert->returning_list.empty();
     if (lacks_target) restore_insert_alias(*insert, statement.query);
     if (names != nullptr) names->bind(statement);
