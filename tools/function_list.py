@@ -32,7 +32,7 @@ SYNTAX = {
 DIFFERENCES = {
     "exp": "Returns `double precision`, even for a `numeric` argument.",
     "avg ln log log10 pow power sqrt stddev stddev_pop stddev_samp var_pop var_samp variance":
-        "A `numeric` result is [rounded to 18 decimal places](../guides/sql/sql.md#numeric-types-and-precision).",
+        "A `numeric` result is [rounded](../guides/sql/postgresql-compatibility.md#precision-and-formatting).",
     "generate_series": "A `numeric` series needs a decimal literal or a cast among its arguments.",
     "bit_length ntile": "Integers are `bigint`.",
     "factorial": "Up to 33.",

@@ -417,3 +417,88 @@ SELECT coalesce(generate_series(1, 2), 0);
 SELECT CASE WHEN id > 1 THEN unnest(ARRAY[1, 2]) END FROM t;
 SELECT min(generate_series(1, 2)) OVER ();
 VALUES (generate_series(1, 2));
+
+-- READ ONLY and advisory locks end with their savepoint
+BEGIN;
+SAVEPOINT one;
+SET TRANSACTION READ ONLY;
+RELEASE one;
+SHOW transaction_read_only;
+DELETE FROM t WHERE id = 1;
+SELECT pg_try_advisory_xact_lock(1), pg_try_advisory_lock(4);
+SAVEPOINT one;
+SELECT pg_try_advisory_xact_lock(1), pg_try_advisory_xact_lock(2), pg_try_advisory_xact_lock(4);
+SAVEPOINT two;
+SELECT pg_try_advisory_xact_lock_shared(3), pg_try_advisory_lock(5);
+RELEASE two;
+ROLLBACK TO one;
+SELECT objid FROM pg_locks WHERE locktype = 'advisory';
+COMMIT;
+SELECT objid FROM pg_locks WHERE locktype = 'advisory';
+SELECT pg_advisory_unlock_all();
+
+-- a sequence is read like a table, and depends on no dropped object
+CREATE SEQUENCE used;
+CREATE SEQUENCE "Un used";
+SELECT * FROM used;
+SELECT nextval('used');
+SELECT last_value, is_called FROM used WHERE is_called;
+SELECT sequencename, last_value FROM pg_sequences WHERE schemaname = current_schema();
+UPDATE used SET last_value = 5;
+DELETE FROM used;
+ALTER SEQUENCE used RENAME TO renamed;
+SELECT lastval();
+CREATE TEMP TABLE numbered (id serial, n int DEFAULT nextval('renamed'));
+DROP SEQUENCE numbered_id_seq;
+DROP SEQUENCE renamed;
+DROP SEQUENCE renamed CASCADE;
+SELECT lastval();
+BEGIN;
+DROP TABLE numbered;
+CREATE TEMP SEQUENCE undone;
+ROLLBACK;
+SELECT nextval('undone');
+INSERT INTO numbered DEFAULT VALUES RETURNING *;
+DROP TABLE numbered;
+SELECT nextval('numbered_id_seq');
+CREATE TABLE identified (id int GENERATED ALWAYS AS IDENTITY);
+ALTER SEQUENCE identified_id_seq OWNED BY NONE;
+
+-- the types of a foreign key stay comparable
+CREATE TABLE inexact (id numeric REFERENCES t);
+CREATE TABLE child (id smallint REFERENCES t);
+ALTER TABLE child ALTER id TYPE text;
+ALTER TABLE child ALTER id TYPE bigint;
+CREATE TABLE parent (id int UNIQUE, other int REFERENCES parent (id));
+ALTER TABLE parent ALTER id TYPE text;
+ALTER TABLE parent ALTER id TYPE text, ALTER other TYPE text;
+ANALYZE t (a, missing);
+
+-- functions have options and parameters
+CREATE FUNCTION largest(n int, OUT m int, more text[] DEFAULT NULL) LANGUAGE sql AS 'SELECT max(a) FROM t';
+UPDATE t SET a = largest(1) + 1 WHERE id = 1 RETURNING a;
+INSERT INTO t VALUES (4, largest(1) + 1, 'new') RETURNING a;
+UPDATE u SET a = largest(1) RETURNING a;
+ALTER FUNCTION largest STABLE PARALLEL SAFE COST 5 LEAKPROOF;
+UPDATE t SET a = largest(1) + 1 RETURNING a;
+ALTER FUNCTION largest(int, text[]) RETURNS NULL ON NULL INPUT RESTRICT;
+SELECT largest(1), provolatile, proparallel, proisstrict, proleakproof FROM pg_proc WHERE proname = 'largest';
+SELECT ordinal_position, parameter_mode, parameter_name, data_type, udt_name FROM information_schema.parameters
+    WHERE specific_schema = current_schema();
+CREATE FUNCTION twice() RETURNS int LANGUAGE sql AS 'SELECT 1' RETURN 2;
+CREATE FUNCTION parsed() RETURNS int LANGUAGE sql AS 'SELECT name FROM t';
+
+-- the catalogs list domains and prepared statements
+CREATE DOMAIN positive AS int CHECK (VALUE > 0);
+CREATE TABLE counted (n positive);
+SELECT domain_name, table_name, column_name FROM information_schema.column_domain_usage WHERE table_schema = current_schema();
+SELECT domain_name, constraint_name FROM information_schema.domain_constraints WHERE domain_schema = current_schema();
+SELECT domain_name, udt_name FROM information_schema.domain_udt_usage WHERE domain_schema = current_schema();
+PREPARE listed (int) AS SELECT $1;
+SELECT statement, from_sql FROM pg_prepared_statements WHERE name = 'listed';
+
+-- COPY quotes the columns that it is told to
+COPY t TO STDOUT CSV FORCE QUOTE id, a ESCAPE '|';
+COPY (SELECT a, name FROM t) TO STDOUT (FORMAT csv, HEADER, FORCE_QUOTE *);
+COPY t (id) TO STDOUT (FORMAT csv, FORCE_QUOTE (a));
+COPY t TO STDOUT (FORCE_QUOTE (a));

@@ -34,6 +34,23 @@ def test_a_script_agrees_with_postgresql(servers, title):
     assert not differences, "\n".join(differences)
 
 
+@pytest.mark.parametrize("sql", [
+    "SELECT id FROM refused WHERE pg_try_advisory_lock(id) LIMIT 1",
+    "UPDATE refused SET id = highest() + 1",
+    "INSERT INTO refused SELECT highest() FROM generate_series(1, 2)",
+    "DELETE FROM refused WHERE id <= highest()",
+    "ALTER TABLE refused DROP id",
+    "SELECT box '(0,0),(1,1)' = box '(1,1),(2,2)'",
+    "SELECT '[1.0,2]'::numrange IN (SELECT '[1,2]'::numrange FROM refused)",
+    "SELECT * FROM information_schema.view_column_usage",
+])  # fmt: skip
+def test_a_statement_fails_if_its_result_would_differ(topics, sql):
+    topics.execute("""CREATE TABLE IF NOT EXISTS refused AS SELECT generate_series(1, 3) AS id;
+        CREATE OR REPLACE FUNCTION highest() RETURNS int LANGUAGE sql AS 'SELECT max(id) FROM refused'""")
+    with pytest.raises(psycopg.errors.FeatureNotSupported):
+        topics.execute(sql)
+
+
 @pytest.mark.parametrize(("join", "extra"), itertools.product(["LEFT", "RIGHT", "FULL"],
                                                               ["x.a > 1", "y.a > 1", "x.a + y.a > 2"]))  # fmt: skip
 @pytest.mark.parametrize("outer", ["{}", "SELECT (SELECT count(*) FROM ({}) j WHERE j.id = o.id) FROM joined o"])
