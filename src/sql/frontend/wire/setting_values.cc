@@ -214,7 +214,8 @@ contract::Result<std::string> checked_value(const SettingInfo& setting, std::str
     const bool is_fixed = std::ranges::find(kFixed, setting.name) != kFixed.end();
     // PostgreSQL gives `timezone_abbreviations` its value after it has started.
     const std::string_view fixed = setting.value.empty() ? "Default" : setting.value;
-    if (!is_fixed || equal_ignoring_case(checked, fixed)) return checked;
+    if (!is_fixed || checked == setting.value || equal_ignoring_case(checked, fixed))
+        return checked;
     return contract::fail(sqlstate::kCantChangeRuntimeParam,
                           "parameter \"" + std::string(setting.name) + "\" cannot be changed",
                           "It is always " + std::string(fixed) + " here.");
