@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -281,11 +282,8 @@ struct Comment {
 
 /// ANALYZE, VACUUM, REINDEX, and the statements about the server of a dump's foreign tables.
 struct Maintain {
-    struct Target {
-        std::string table;
-        std::vector<std::string> columns;
-    };
-    std::vector<Target> targets = {};
+    /// Each table with its listed columns.
+    std::vector<std::pair<std::string, std::vector<std::string>>> targets = {};
     bool is_writing = false;  ///< A read-only transaction rejects it.
 };
 
