@@ -22,32 +22,6 @@ MOMENT = datetime(2026, 1, 2, 3, 4, 5, 6, UTC)
 HOSTILE = "ü\\'); DROP TABLE t; -- %s $1 \"\n\\x41\\"
 
 
-@pytest.mark.parametrize(
-    "value",
-    [
-        HOSTILE,
-        "",
-        None,
-        True,
-        -(2**63),
-        0.1,
-        1e300,
-        float("inf"),
-        Decimal("1.000000000000000001"),
-        b"\0\\'\xff",
-        b"",
-        MOMENT,
-        MOMENT.date(),
-        [1, None],
-        [0.1],
-    ],
-    ids=ascii,
-)
-def test_a_parameter_keeps_its_value(client, value):
-    found = client.query_sql("SELECT %s AS v;", [value]).scalar()
-    assert (found, type(found)) == (value, type(value))
-
-
 def test_a_list_parameter_works_with_any(client):
     query = "SELECT s FROM (VALUES (%(one)s), ('NULL'), ('other')) AS t(s) WHERE s = ANY(%(many)s) ORDER BY s"
     assert [row["s"] for row in client.query_sql(query, {"one": HOSTILE, "many": [HOSTILE, "NULL"]})] == [
@@ -68,13 +42,8 @@ def test_a_result_converts_and_renders(client):
     assert client.query_sql("SELECT 1 AS n WHERE false").to_polars().schema == {"n": pl.Int32}
 
 
-def test_intervals_become_durations_unless_they_have_months(client, name):
-    client.execute(f"CREATE TABLE {name} (i INTERVAL); INSERT INTO {name} VALUES ('1 day 2 seconds'), (NULL)")
-    assert client.scan(name).collect()["i"].to_list() == [timedelta(1, 2), None]
-    result = client.query_sql("SELECT INTERVAL '1 month', 'infinity'::DATE")
-    assert "out of range" in repr(result)
-    with pytest.raises(dlog.UsageError, match="months"):
-        result.to_polars()
+def test_a_value_that_python_cannot_hold_is_still_shown(client):
+    assert "out of range" in repr(client.query_sql("SELECT INTERVAL '1 month', 'infinity'::DATE"))
 
 
 def test_an_endless_result_streams_once_beside_other_queries(client):

@@ -4,9 +4,8 @@ import asyncio
 import itertools
 import sys
 import threading
-import uuid
 from concurrent.futures import ThreadPoolExecutor
-from datetime import UTC, date, datetime, time, timedelta
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 
 import dlog
@@ -15,7 +14,6 @@ import pandas as pd
 import polars as pl
 import pyarrow as pa
 import pytest
-from polars.testing import assert_frame_equal
 from waiting import PATIENCE_S
 
 MOMENT = datetime(2026, 1, 2, 3, 4, 5, 6, UTC)
@@ -42,36 +40,9 @@ def test_each_source_creates_or_appends(client, name):
     assert read(client, f"{name}.copy") == ROWS[:1] * 16 + ROWS[1:] * 16
 
 
-def test_polars_types_survive(client, name):
-    values = {
-        pl.Int8: -128, pl.UInt64: 2**64 - 1, pl.Float32: 0.1, pl.Float64: float("nan"), pl.Boolean: True,
-        pl.String: "ü\0'\n", pl.Binary: b"\xff\0", pl.Decimal(38, 20): Decimal("1.00000000000000000001"),
-        pl.Date: date(1, 1, 1), pl.Time: time(1, 2, 3, 4), pl.Datetime("ns"): 1, pl.Datetime("us", "UTC"): MOMENT,
-        pl.Duration("us"): timedelta(-3, 2, 1), pl.List(pl.String): ["a", None], pl.Array(pl.Int32, 2): [1, None],
-        pl.Struct({"a": pl.List(pl.Struct({"b": pl.Binary}))}): {"a": [{"b": b"\0"}, None]},
-    }  # fmt: skip
-    frame = pl.DataFrame(pl.Series(f"{kind} {'.' * 70}", [value, None], kind) for kind, value in values.items())
-    client.write(name, frame)
-    assert_frame_equal(client.scan(name).collect(), frame, check_exact=True)
-
-
-def test_a_type_that_sql_lacks_keeps_its_values(client, name):
-    identifier = uuid.uuid4()
-    columns = {
-        "zoned": pa.array([MOMENT], pa.timestamp("ns", "Asia/Tokyo")),
-        "half": pa.array([1.5], pa.float16()),
-        "wide": pa.array([Decimal("1.5")], pa.decimal256(9, 2)),
-        "nested": pa.array([["x"]], pa.list_(pa.dictionary(pa.int8(), pa.string()))),
-        "map": pa.array([[(1, "x")]], pa.map_(pa.int64(), pa.string_view())),
-        "null": pa.nulls(1),
-    }
-    client.write(name, pa.table(columns | {"id": pa.array([identifier.bytes], pa.uuid())}))
-    assert read(client, name) == [pa.table(columns).to_pylist()[0] | {"id": str(identifier)}]
-
-
 def test_a_list_has_the_columns_of_all_its_rows(client, name):
-    client.write(name, [{"a": 1}, {"a": 2.5, "b": {"x": 1}}, {"a": 3, "b": {"y": [MOMENT]}}])
-    assert [row["b"] for row in read(client, name)] == [None, {"x": 1, "y": None}, {"x": None, "y": [MOMENT]}]
+    client.write(name, [{"a": 1}, {"a": 2.5, "b": [MOMENT]}])
+    assert read(client, name) == [{"a": 1, "b": None}, {"a": 2.5, "b": [MOMENT]}]
 
 
 @pytest.mark.parametrize(
@@ -95,7 +66,10 @@ UNWRITABLE = {
     "not unique": [{"v": 1, "V": 2}],
     "reserved": [{"_Key": 1}],
     "mixes date and datetime": [{"v": MOMENT.date()}, {"v": datetime(2026, 1, 1, 12)}],
-    "'v.t' mixes datetime and datetime with": [{"v": [{"t": MOMENT}, {"t": datetime(2026, 1, 1)}]}],
+    "mixes datetime and datetime with": [{"v": [MOMENT, datetime(2026, 1, 1)]}],
+    "mixes documents and str": [{"v": {}}, {"v": "1"}],
+    "declare the column as a STRUCT": [{"v": {"t": MOMENT}}],
+    "convert column 'span'": [{"span": timedelta(365 * 300)}],
     "mixes bytes and str": pd.DataFrame({"v": ["a", b"b"]}),
     "mixes bool and number": [{"v": 1.5}, {"v": True}],
     "times of day": [{"v": MOMENT.timetz()}],

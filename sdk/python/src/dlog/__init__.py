@@ -1,5 +1,7 @@
 """Python client for DLog. Start with `dlog.connect`, or with `dlog.aio.connect` for asyncio."""
 
+from psycopg.types.json import Jsonb
+
 from ._admin import Admin, Partition
 from ._client import Client, connect
 from ._consumer import Consumer, Record
@@ -53,6 +55,7 @@ __all__ = [
     "Facts",
     "FencedError",
     "ForkError",
+    "Jsonb",
     "Lease",
     "Leases",
     "Lock",

@@ -18,6 +18,7 @@ from confluent_kafka import KafkaException
 
 from . import _coordination, _discovery, errors
 from ._admin import Admin, Start
+from ._columns import Decimals, SqlType
 from ._config import Config, resolve
 from ._consumer import Consumer, Record
 from ._coordination import Counter, Leases
@@ -26,12 +27,13 @@ from ._facts import Fact, FactChange, Facts
 from ._frames import Columns, Frame
 from ._http import get_proof
 from ._notes import fields
+from ._parameters import Parameters
 from ._producer import Headers, Position, Producer, TransactionalProducer, Writer, encode_headers
 from ._ranges import Follower
 from ._receipt import Content, Keys, Receipt, checkpoint_of, digest, open_checkpoint, parse_trust, verify
 from ._resource import WAKE_INTERVAL_S, Pool, Resource
 from ._result import Result
-from ._sql import Parameters, Session, SqlTransaction, literal, open_connection, time_arguments
+from ._sql import Session, SqlTransaction, literal, open_connection, time_arguments
 from ._subscription import Subscription
 from ._table import Table
 from ._terms import Term
@@ -382,12 +384,13 @@ class Client(Resource):
 
     def query_sql(self, query: str, parameters: Parameters = None) -> Result:
         """Runs a read-only query and streams its result as Arrow. Placeholders are `%s` or `%(name)s`."""
+        types: list[SqlType] = []
 
         def batches() -> Generator[pa.RecordBatch]:
             with self._readers.borrow() as session:
-                yield from session.read_arrow(query, parameters)
+                yield from session.read_arrow(query, parameters, types)
 
-        return Result(batches())
+        return Result(batches(), types)
 
     def execute(self, statement: str, parameters: Parameters = None) -> Result:
         """Runs and commits any statement. The result has its `rowcount`, and the rows of RETURNING."""
@@ -443,14 +446,17 @@ class Client(Resource):
         """
         return Subscription(self, self._config, query, parameters, resume)
 
-    def scan(self, topic: str, *, at: datetime | None = None, metadata: bool = False) -> polars.LazyFrame:
+    def scan(
+        self, topic: str, *, at: datetime | None = None, metadata: bool = False, decimals: Decimals = "declared"
+    ) -> polars.LazyFrame:
         """Returns a Polars LazyFrame whose column selection, filters and limit run on the node.
 
         `metadata` adds the columns _partition, _offset, _timestamp and _key, or _row_id in a table with row ids.
+        `decimals` works as in `Result.to_polars`.
         """
         from ._scan import scan
 
-        return scan(self.query_sql, topic, at, metadata)
+        return scan(self.query_sql, topic, at, metadata, decimals)
 
     def write(self, topic: str, frame: Frame, *, key: Columns = None) -> int:
         """Appends all rows of a frame or none, and returns their number. A missing topic is created as a table.
@@ -458,7 +464,8 @@ class Client(Resource):
         Args:
             topic: Its columns are matched by name. A value that does not fit its column is a RequestError.
             frame: A Polars DataFrame or LazyFrame, a pandas DataFrame, a Result, any other object with
-                `__arrow_c_stream__`, or a list of dictionaries.
+                `__arrow_c_stream__`, or a list of dictionaries. A dictionary in a cell is a JSON document, unless its
+                column is a STRUCT or a MAP.
             key: The primary key of a new table. An existing table must have this key. A duplicate fails the write.
 
         Raises OutcomeUnknownError if the commit was not acknowledged. After any other error, nothing is written.

@@ -40,12 +40,16 @@ def to_json(value: object) -> str:
 
 
 def _exact_number(text: str) -> float | Decimal:
-    return float(text) if Decimal(repr(float(text))) == Decimal(text) else Decimal(text)
+    number = float(text)
+    return number if repr(number) == text or Decimal(repr(number)) == Decimal(text) else Decimal(text)
 
 
-def from_json(text: str) -> Any:
+_DECODER = json.JSONDecoder(parse_float=_exact_number)
+
+
+def from_json(text: str | bytes) -> Any:
     """Parses JSON. A number becomes a Decimal if a float would lose digits."""
-    return json.loads(text, parse_float=_exact_number)
+    return _DECODER.decode(text if isinstance(text, str) else text.decode())
 
 
 def encode_value(value: Value) -> bytes | None:

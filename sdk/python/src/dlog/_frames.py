@@ -5,13 +5,17 @@ import contextlib
 import io
 import itertools
 import sys
-from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
-from datetime import datetime, time
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
+from datetime import date, datetime, time, timedelta
+from decimal import Decimal
 from numbers import Number
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
+from uuid import UUID
 
 import pyarrow as pa
 
+from ._columns import is_list
+from ._documents import document_text, has_document
 from ._result import Result
 from .errors import UsageError
 
@@ -26,6 +30,17 @@ class ArrowStream(Protocol):
 type Frame = ArrowStream | polars.LazyFrame | Sequence[Mapping[str, Any]]
 type Columns = str | Sequence[str] | None
 
+
+class Target(NamedTuple):
+    """The column or member that values are written to. A new one has no type."""
+
+    type: pa.DataType = pa.null()
+    is_json: bool = False
+
+
+type Targets = Callable[[], Mapping[str, Target]]
+"""Returns the table's columns by lowercase name. It may query the node."""
+
 _BATCH_ROWS = 1 << 14
 _BATCH_BYTES = 4 << 20
 # The node would rename or drop these, or store them outside the row, depending on the topic.
@@ -36,6 +51,8 @@ _EQUIVALENTS = {
     pa.binary_view(): pa.large_binary(),
     pa.float16(): pa.float32(),
     pa.time64("ns"): pa.time64("us"),  # The cast fails if it would lose nanoseconds.
+    # The cast fails beyond 292 years, where the nanoseconds of the node's Arrow results would overflow.
+    **{pa.duration(unit): pa.duration("ns") for unit in ("s", "ms", "us")},
 }
 
 
@@ -52,7 +69,7 @@ def _kind(value: object) -> str:
         return f"{'datetime' if isinstance(value, datetime) else 'time'} with a time zone"
     if isinstance(value, Number) and not isinstance(value, bool):
         return "number"
-    return "list" if isinstance(value, list | tuple) else "dict" if isinstance(value, dict) else type(value).__name__
+    return "list" if isinstance(value, list | tuple) else "dict" if isinstance(value, Mapping) else type(value).__name__
 
 
 def _check_objects(name: str, values: Iterable[Any]) -> None:
@@ -67,36 +84,84 @@ def _check_objects(name: str, values: Iterable[Any]) -> None:
         raise UsageError(f"column {name!r} has objects with nanoseconds; round them, or use a typed column")
     if kinds == {"list"}:
         _check_objects(name, itertools.chain.from_iterable(present))
-    elif kinds == {"dict"}:
-        for member in _names(present):
-            _check_objects(f"{name}.{member}", (value.get(member) for value in present))
 
 
 def _names(rows: Iterable[Mapping[str, Any]]) -> list[str]:
     return list(dict.fromkeys(itertools.chain.from_iterable(rows)))
 
 
-def _from_rows(rows: Sequence[Mapping[str, Any]]) -> pa.Table:
+def _documents(name: str, values: list[Any]) -> pa.Array:
+    if any(isinstance(value, str) for value in values):
+        raise UsageError(f"column {name!r} mixes documents and str, which is JSON text; wrap each str in dlog.Jsonb")
+    try:
+        return pa.array([None if value is None else document_text(value) for value in values], pa.json_())
+    except UsageError as error:
+        raise UsageError(f"cannot convert column {name!r}: {error}") from None
+
+
+def _nested(name: str, values: list[Any], kind: pa.DataType) -> pa.Array:
+    """Converts values that contain dictionaries. These are documents, except where `kind` has a struct or a map."""
+    present = [value for value in values if value is not None]
+    kinds, mask = set(map(_kind, present)), pa.array([value is None for value in values])
+    if kinds == {"dict"} and pa.types.is_struct(kind):
+        declared, names = {field.name.lower(): field.type for field in kind}, _names(present) or [kind[0].name]
+        members = [
+            _array(f"{name}.{each}", [(value or {}).get(each) for value in values], declared.get(str(each).lower()))
+            for each in names
+        ]
+        return pa.StructArray.from_arrays(members, names, mask=mask)
+    if (kinds == {"dict"} and pa.types.is_map(kind)) or (kinds == {"list"} and is_list(kind)):
+        offsets = pa.array(itertools.accumulate((len(value or ()) for value in values), initial=0), pa.int32())
+        elements = list(itertools.chain.from_iterable(present))
+        if is_list(kind):
+            return pa.ListArray.from_arrays(offsets, _array(name, elements, kind.value_type), mask=mask)
+        keys = _array(name, elements, kind.key_type) if elements else pa.array([], kind.key_type)
+        items = _array(name, [item for value in present for item in value.values()], kind.item_type)
+        return pa.MapArray.from_arrays(offsets, keys, items, mask=mask)
+    return _documents(name, values)
+
+
+def _array(name: str, values: list[Any], kind: pa.DataType | None) -> pa.Array:
+    """pyarrow would merge dictionaries into one struct type, and so give each the keys of all others."""
+    if has_document(values):
+        return _nested(name, values, pa.null() if kind is None else kind)
+    _check_objects(name, values)
+    return pa.array(values)
+
+
+def _is_uniform(values: list[Any]) -> bool:
+    """Scalars of one Arrow type mean the same in any column, so writing them needs no query."""
+    classes = set(map(type, values)) - {type(None)}
+    if classes == {int}:
+        return all(value is None or value.bit_length() < 64 for value in values)
+    return len(classes) <= 1 and classes <= {bool, float, str, bytes, date, datetime, time, timedelta, Decimal, UUID}
+
+
+def _column(name: str, values: list[Any], targets: Targets) -> pa.Array:
+    with _converting(f"column {name!r}"):
+        target = Target() if _is_uniform(values) else targets().get(str(name).lower(), Target())
+        return _documents(name, values) if target.is_json else _array(name, values, target.type)
+
+
+def _from_rows(rows: Sequence[Mapping[str, Any]], targets: Targets) -> pa.Table:
     """pyarrow's from_pylist() would drop the columns that the first row lacks."""
     if not all(isinstance(row, Mapping) for row in rows):
         raise UsageError("each row of a list must be a dictionary")
-    columns = {}
-    for name in _names(rows):
-        values = [row.get(name) for row in rows]
-        _check_objects(name, values)
-        with _converting(f"column {name!r}"):
-            columns[name] = pa.array(values)
-    return pa.table(columns)
+    return pa.table({name: _column(name, [row.get(name) for row in rows], targets) for name in _names(rows)})
 
 
-def _from_pandas(frame: Any) -> pa.Table:
+def _from_pandas(frame: Any, targets: Targets) -> pa.Table:
     # An unnamed index of integers only numbers the rows. Any other index is data.
     if frame.index.names != [None] or frame.index.inferred_type not in ("integer", "empty"):
         frame = frame.reset_index()
-    for name, column in frame.items():
+    names, arrays = list(map(str, frame.columns)), []
+    for name, (_, column) in zip(names, frame.items(), strict=True):
         if column.dtype == object:
-            _check_objects(name, column.dropna())
-    return pa.Table.from_pandas(frame, preserve_index=False)
+            arrays.append(_column(name, column.where(column.notna(), None).tolist(), targets))
+        else:
+            with _converting(f"column {name!r}"):
+                arrays.append(pa.array(column, from_pandas=True))
+    return pa.table(arrays, names)
 
 
 def _from_polars(frame: polars.DataFrame | polars.LazyFrame) -> tuple[pa.Schema, Iterable[pa.RecordBatch]]:
@@ -110,7 +175,7 @@ def _from_polars(frame: polars.DataFrame | polars.LazyFrame) -> tuple[pa.Schema,
     return polars.DataFrame(schema=schema).to_arrow().schema, batches
 
 
-def _open(frame: Any) -> tuple[pa.Schema, Iterable[pa.RecordBatch]]:
+def _open(frame: Any, targets: Targets) -> tuple[pa.Schema, Iterable[pa.RecordBatch]]:
     # A library that is not imported has created no frame.
     pandas, polars = sys.modules.get("pandas"), sys.modules.get("polars")
     if isinstance(frame, Result):  # Arrow's C interface would hide the class of an error.
@@ -118,9 +183,9 @@ def _open(frame: Any) -> tuple[pa.Schema, Iterable[pa.RecordBatch]]:
     if polars and isinstance(frame, polars.DataFrame | polars.LazyFrame):
         return _from_polars(frame)
     if pandas and isinstance(frame, pandas.DataFrame):
-        frame = _from_pandas(frame)
+        frame = _from_pandas(frame, targets)
     elif isinstance(frame, list | tuple):
-        frame = _from_rows(frame)
+        frame = _from_rows(frame, targets)
     if not hasattr(frame, "__arrow_c_stream__"):
         raise UsageError(f"expected a DataFrame, an Arrow stream or a list of dictionaries, not {type(frame).__name__}")
     reader = frame if isinstance(frame, pa.RecordBatchReader) else pa.RecordBatchReader.from_stream(frame)
@@ -178,17 +243,17 @@ def _cast(batch: pa.RecordBatch, schema: pa.Schema) -> pa.RecordBatch:
 
 
 def _split(batch: pa.RecordBatch) -> Iterator[pa.RecordBatch]:
-    if len(batch) == 1 or batch.nbytes <= _BATCH_BYTES:
+    if len(batch) == 1 or pa.ipc.get_record_batch_size(batch) <= _BATCH_BYTES:
         yield batch
     else:
         yield from _split(batch.slice(0, len(batch) // 2))
         yield from _split(batch.slice(len(batch) // 2))
 
 
-def encode(frame: Frame) -> Generator[bytes]:
+def encode(frame: Frame, targets: Targets) -> Generator[bytes]:
     """Checks the frame's schema immediately. The result yields a few megabytes at a time, and never an empty chunk."""
     with _converting("the frame"):
-        source, batches = _open(frame)
+        source, batches = _open(frame, targets)
     _check_names(source.names)
     # pyarrow cannot decode a dictionary of views in one cast.
     without_views, schema = (

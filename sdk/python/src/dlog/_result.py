@@ -4,13 +4,15 @@ import collections
 import contextlib
 import html
 import json
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 import psycopg
 import pyarrow as pa
 
 from . import _terms
+from ._columns import JSON_OIDS, Decimals, SqlType, for_frame, pandas_frame, sql_types, to_rows
+from ._documents import document_text
 from ._resource import Resource
 from .errors import UsageError
 
@@ -24,7 +26,6 @@ Row = dict[str, Any]
 _PREFETCH_BYTES = 1 << 20
 _PREVIEW_ROWS = 10
 _PREVIEW_WIDTH = 60
-_JSON_OIDS = (114, 3802)
 _TYPES_BY_OID = {
     16: pa.bool_(),
     20: pa.int64(),
@@ -39,24 +40,11 @@ _TYPES_BY_OID = {
 def _to_array(values: list[Any], oid: int) -> pa.Array:
     """A JSON column gets a native type if its values are scalars of one type, and is JSON text otherwise."""
     kinds = {type(value) for value in values if value is not None}
-    if oid not in _JSON_OIDS or kinds <= {int, float} or kinds in ({str}, {bool}):
+    if oid not in JSON_OIDS or kinds <= {int, float} or kinds in ({str}, {bool}):
         with contextlib.suppress(pa.ArrowException, OverflowError):
             return pa.array(values, _TYPES_BY_OID.get(oid))
-    return pa.array([None if value is None else json.dumps(value, ensure_ascii=False, default=str) for value in values])
-
-
-def polars_frame(data: pa.Table | pa.RecordBatch) -> polars.DataFrame:
-    """Converts intervals, which Polars does not have, to durations."""
-    import polars
-
-    for index, column in enumerate(data.schema):
-        if pa.types.is_interval(column.type):
-            intervals = data.column(index).to_pylist()
-            if any(each and each.months for each in intervals):
-                raise UsageError(f"Polars cannot represent the months in {column.name!r}; cast the column in SQL")
-            microseconds = [each and each.days * 86_400_000_000 + each.nanoseconds // 1000 for each in intervals]
-            data = data.set_column(index, column.name, pa.array(microseconds, pa.duration("us")))
-    return polars.DataFrame(data)
+    text = document_text if oid in JSON_OIDS else lambda value: json.dumps(value, ensure_ascii=False, default=str)
+    return pa.array([None if value is None else text(value) for value in values], pa.string())
 
 
 class Result(Resource):
@@ -70,9 +58,11 @@ class Result(Resource):
     rowcount: int | None = None
     """The number of rows that `execute` changed or returned, if the node reports it."""
 
-    def __init__(self, source: Generator[pa.RecordBatch]) -> None:
+    def __init__(self, source: Generator[pa.RecordBatch], types: Sequence[SqlType]) -> None:
+        """`types` may be filled by the first step of `source`."""
         super().__init__(None)
         self._source = source
+        self._types = types
         self._buffer: collections.deque[pa.RecordBatch] = collections.deque()
         self._table: pa.Table | None = None
         self._tuples: list[Any] | None = None
@@ -81,7 +71,7 @@ class Result(Resource):
         size = 0
         for batch in source:
             self._buffer.append(batch)
-            size += batch.nbytes
+            size += batch.get_total_buffer_size()
             if size > _PREFETCH_BYTES:
                 break
         else:
@@ -94,13 +84,14 @@ class Result(Resource):
         columns = cursor.description or []
         tuples = cursor.fetchall() if columns else []
         arrays = [_to_array([row[index] for row in tuples], column.type_code) for index, column in enumerate(columns)]
-        result = cls._from_tuples(tuples, pa.record_batch(arrays, names=[column.name for column in columns]))
+        batch = pa.record_batch(arrays, names=[column.name for column in columns])
+        result = cls._from_tuples(tuples, batch, sql_types(cursor.pgresult) if cursor.pgresult else [])
         result.rowcount = cursor.rowcount if cursor.rowcount >= 0 else None
         return result
 
     @classmethod
-    def _from_tuples(cls, tuples: list[Any], batch: pa.RecordBatch) -> Result:
-        result = cls(each for each in [batch])
+    def _from_tuples(cls, tuples: list[Any], batch: pa.RecordBatch, types: Sequence[SqlType]) -> Result:
+        result = cls((each for each in [batch]), types)
         result.to_arrow()
         result._tuples = tuples
         return result
@@ -116,7 +107,8 @@ class Result(Resource):
                     array = pa.array(values)
             columns.append(values)
             arrays.append(array)
-        result = self._from_tuples(list(zip(*columns, strict=True)), pa.record_batch(arrays, names=self.columns))
+        batch = pa.record_batch(arrays, names=self.columns)
+        result = self._from_tuples(list(zip(*columns, strict=True)), batch, [SqlType()] * len(arrays))
         result.rowcount = self.rowcount
         return result
 
@@ -161,15 +153,22 @@ class Result(Resource):
             self._total = len(self._table)
         return self._table
 
-    def to_polars(self) -> polars.DataFrame:
-        """Returns all rows as a Polars DataFrame."""
-        return polars_frame(self.to_arrow())
+    def to_polars(self, *, decimals: Decimals = "declared") -> polars.DataFrame:
+        """Returns all rows as a Polars DataFrame.
 
-    def to_pandas(self) -> pandas.DataFrame:
-        """Returns all rows as a pandas DataFrame with Arrow dtypes, so integers with NULLs stay exact."""
-        import pandas
+        By default a decimal stays exact if a column or a cast declares its precision. A computed one, such as a sum
+        or an average, becomes an integer or a float. `decimals` "exact" keeps all decimals, and "float" none.
+        """
+        return self._polars(self.to_arrow(), decimals)
 
-        return self.to_arrow().to_pandas(types_mapper=pandas.ArrowDtype)
+    def _polars(self, table: pa.Table, decimals: Decimals) -> polars.DataFrame:
+        import polars
+
+        return polars.DataFrame(for_frame(table, self._types, decimals))
+
+    def to_pandas(self, *, decimals: Decimals = "declared") -> pandas.DataFrame:
+        """Like `to_polars`, for pandas. Integers and booleans with NULLs get nullable dtypes, and so stay exact."""
+        return pandas_frame(for_frame(self.to_arrow(), self._types, decimals, for_pandas=True))
 
     def __iter__(self) -> Iterator[Row]:
         columns = self.columns
@@ -177,7 +176,7 @@ class Result(Resource):
             raise UsageError(f"the column names {columns} are not unique; rename them with AS")
         if self._tuples is not None:
             return (dict(zip(columns, row, strict=True)) for row in self._tuples)
-        return (row for batch in self.batches() for row in batch.to_pylist())
+        return (row for batch in self.batches() for row in to_rows(batch, self._types))
 
     def rows(self) -> list[Row]:
         """Returns all rows as dictionaries."""

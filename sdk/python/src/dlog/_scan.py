@@ -14,9 +14,11 @@ from decimal import Decimal
 from typing import Any
 
 import polars as pl
+import pyarrow as pa
 from polars.io.plugins import register_io_source
 
-from ._result import Result, polars_frame
+from ._columns import Decimals
+from ._result import Result
 from ._sql import at_clause, identifier, literal
 from .errors import RequestError
 
@@ -130,16 +132,20 @@ def _key_column(query: Callable[[str], Result], source: str) -> str:
     return "_key"
 
 
-def scan(query: Callable[[str], Result], topic: str, at: datetime | None, metadata: bool) -> pl.LazyFrame:
+def scan(
+    query: Callable[[str], Result], topic: str, at: datetime | None, metadata: bool, decimals: Decimals
+) -> pl.LazyFrame:
     source = identifier(topic) + at_clause(at)
     names = query(f"SELECT * FROM {source} LIMIT 0").columns
     if metadata:
         names += [name for name in ("_partition", "_offset", "_timestamp", _key_column(query, source))
                   if name not in names]  # fmt: skip
     empty = f"SELECT {', '.join(map(identifier, names))} FROM {source} LIMIT 0"
-    schema = query(empty).to_polars().schema
+    schema = query(empty).to_polars(decimals=decimals).schema
     type_list = ", ".join(f"typeof(first({name})) AS {name}" for name in map(identifier, names))
     (types,) = query(f"SELECT {type_list} FROM ({empty})")
+    # The node would compare the digits that a float has lost.
+    types |= {name: "" for name in names if types[name].startswith("DECIMAL") and schema[name].is_float()}
 
     def read(
         columns: list[str] | None, predicate: pl.Expr | None, limit: int | None, _batch_size: int | None
@@ -152,7 +158,7 @@ def scan(query: Callable[[str], Result], topic: str, at: datetime | None, metada
         _log.debug("scan: %s", statement)
         with query(statement) as result:
             for batch in result.batches():
-                frame = polars_frame(batch)
+                frame = result._polars(pa.Table.from_batches([batch]), decimals)
                 yield frame if predicate is None else frame.filter(predicate)
 
     return register_io_source(read, schema=schema, validate_schema=True, explain_name="dlog", explain_detail=source)

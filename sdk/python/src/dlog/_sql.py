@@ -2,38 +2,42 @@
 
 import contextlib
 import contextvars
+import functools
 import io
 import os
 import re
 import selectors
 import threading
 import time
-from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterator
 from datetime import UTC, datetime
 from typing import Any
 
 import psycopg
 import pyarrow as pa
 from psycopg.abc import PQGen
-from psycopg.generators import send
-from psycopg.pq import TransactionStatus
+from psycopg.generators import fetch_many, send
+from psycopg.pq import ExecStatus, TransactionStatus
+from psycopg.pq.abc import PGconn, PGresult
 from psycopg.types.numeric import FloatDumper
 
 from . import _discovery, errors
+from ._columns import JSON_OIDS, SqlType, sql_types, with_all_offsets
 from ._config import Address, Config
 from ._encoding import require_aware
-from ._frames import Columns, Frame, encode
+from ._frames import Columns, Frame, Target, encode
 from ._lexer import single_query
+from ._parameters import ADAPTERS, Parameters, adapt
 from ._resource import Poolable, Resource
 from ._result import Result
-
-Parameters = Sequence[Any] | Mapping[str, Any] | None
 
 # The asyncio client sets this event when the calling task is cancelled.
 cancellation: contextvars.ContextVar[threading.Event | None] = contextvars.ContextVar("cancellation", default=None)
 
 # Such a statement, or one after it, can commit in a transaction block. A false match only makes an error more cautious.
 _ENDS_TRANSACTION = re.compile(r"(?i)(^|;|\*/|--.*[\r\n])\s*(commit|end|rollback|abort)\b")
+
+_EXCERPT = re.compile(r"\nLINE \d+: .*\n *\^")
 
 # By SQLSTATE, or else by its class.
 _CLASSES: dict[str, type[errors.Error]] = {
@@ -80,9 +84,14 @@ def time_arguments(**times: datetime | None) -> str:
     return "".join(f", {name} => {literal(moment)}" for name, moment in times.items() if moment is not None)
 
 
-def translate(error: psycopg.Error, *, commits: bool = False) -> errors.Error:
-    """`commits` means that the statement may have taken effect if the connection was lost."""
+def translate(error: psycopg.Error, *, commits: bool = False, is_internal: bool = False) -> errors.Error:
+    """`commits` means that the statement may have taken effect if the connection was lost.
+
+    `is_internal` means that the caller did not write the statement, so the message must not quote it.
+    """
     state, message = error.sqlstate, str(error).strip()
+    if is_internal and error.diag.statement_position:
+        message = _EXCERPT.sub("", message, count=1)
     if state:
         kind = _CLASSES.get(state) or _CLASSES.get(state[:2], errors.RequestError)
     else:
@@ -163,6 +172,24 @@ class _GuardedConnection(psycopg.Connection[Any]):
             return result
 
 
+def _describe(pgconn: PGconn, query: str) -> PQGen[PGresult]:
+    """Parses and describes a query in one round trip, without running it."""
+    pgconn.enter_pipeline_mode()
+    pgconn.send_prepare(b"", query.encode())
+    pgconn.send_describe_prepared(b"")
+    pgconn.pipeline_sync()
+    yield from send(pgconn)
+    results: list[PGresult] = []
+    for _ in ("prepare", "describe", "sync"):
+        results += yield from fetch_many(pgconn)
+    pgconn.exit_pipeline_mode()
+    for result in results:
+        if result.status == ExecStatus.FATAL_ERROR:
+            error = psycopg.errors.error_from_result(result)
+            raise error if error.sqlstate else psycopg.OperationalError(str(error))
+    return results[1]
+
+
 class _TypedFloatDumper(FloatDumper):
     """A bare literal such as 0.1 would be a DECIMAL."""
 
@@ -180,17 +207,20 @@ class _ChunkFile(io.RawIOBase):
     def readable(self) -> bool:
         return True
 
-    def read(self, size: int = -1) -> bytes:
-        parts = []
-        while size:
+    def read_buffer(self, size: int) -> pa.Buffer:
+        """Arrow prefers this to `read`. Its memory pool has fewer page faults than large `bytes` objects."""
+        buffer = pa.allocate_buffer(size)
+        return buffer.slice(0, self.readinto(buffer))
+
+    def readinto(self, buffer: Any) -> int:
+        target, filled = memoryview(buffer).cast("B"), 0
+        while filled < len(target):
             self._rest = self._rest or memoryview(next(self._chunks, b""))
-            if not self._rest:
+            if not (count := min(len(self._rest), len(target) - filled)):
                 break
-            part = self._rest[:size] if size > 0 else self._rest
-            self._rest = self._rest[len(part) :]
-            size -= len(part)
-            parts.append(part)
-        return b"".join(parts)
+            target[filled : filled + count] = self._rest[:count]
+            self._rest, filled = self._rest[count:], filled + count
+        return filled
 
 
 class Session(Poolable):
@@ -204,7 +234,9 @@ class Session(Poolable):
         self._lock = threading.RLock()
         options = "-c default_transaction_read_only=on" if read_only else ""
         order = "random" if any_node else None
-        self.connection = open_connection(_GuardedConnection, config, options=options, load_balance_hosts=order)
+        self.connection = open_connection(
+            _GuardedConnection, config, options=options, load_balance_hosts=order, context=ADAPTERS
+        )
         try:
             super().__init__(parent)
         except errors.UsageError:  # Another thread has closed the parent meanwhile.
@@ -241,14 +273,16 @@ class Session(Poolable):
             return self.status == TransactionStatus.IDLE and not self.is_readable(0)
 
     @contextlib.contextmanager
-    def using(self, *, commits: bool = False, timeout: float | None = None) -> Iterator[None]:
+    def using(
+        self, *, commits: bool = False, is_internal: bool = False, timeout: float | None = None
+    ) -> Iterator[None]:
         self._check()
         with self._lock:
             self.connection.timeout = timeout or self._config.query_timeout
             try:
                 yield
             except psycopg.Error as error:
-                raise translate(error, commits=commits) from error
+                raise translate(error, commits=commits, is_internal=is_internal) from error
             except (TypeError, UnicodeEncodeError) as error:
                 raise errors.UsageError(f"invalid statement or parameters: {error}") from error
 
@@ -261,13 +295,13 @@ class Session(Poolable):
         self._note_settings(query)
         cursor = psycopg.ClientCursor(self.connection)
         cursor.adapters.register_dumper(float, _TypedFloatDumper)
-        return cursor.mogrify(single_query(_without_nul(query), parameters is not None), parameters)
+        return cursor.mogrify(single_query(_without_nul(query), parameters is not None), adapt(parameters))
 
     def execute(self, statement: str, parameters: Parameters = None) -> Result:
         autocommit = self.status == TransactionStatus.IDLE
         with self.using(commits=autocommit or bool(_ENDS_TRANSACTION.search(statement))):
             self._note_settings(statement)
-            cursor = self.connection.execute(_without_nul(statement), parameters)
+            cursor = self.connection.execute(_without_nul(statement), adapt(parameters))
             tags = [each.statusmessage for each in cursor.results()]
             self._has_settings |= "SET" in tags
             if autocommit and (self.status != TransactionStatus.IDLE or set(tags) == {"SET"}):
@@ -279,25 +313,49 @@ class Session(Poolable):
         with self.using(timeout=self._config.timeout):
             return psycopg.RawCursor(self.connection).execute(_without_nul(query), parameters).fetchall()
 
-    def read_arrow(self, query: str, parameters: Parameters) -> Generator[pa.RecordBatch]:
-        """Yields an empty batch that carries the schema, and then the result."""
+    def read_arrow(self, query: str, parameters: Parameters, types: list[SqlType]) -> Generator[pa.RecordBatch]:
+        """Fills `types`, yields an empty batch that carries the schema, and then yields the result."""
+        with self.using():
+            query = self.bind(query, parameters)
+            # This also reports most errors, with their position in the caller's own text.
+            types += sql_types(self.connection.wait(_describe(self.connection.pgconn, query)))
+        if not types:
+            raise errors.RequestError("the statement returns no rows; run it with execute()")
         with contextlib.ExitStack() as stack:
-            with self.using():
-                statement = f"COPY ({self.bind(query, parameters)}\n) TO STDOUT (FORMAT arrow)"
+            with self.using(is_internal=True):
+                statement = f"COPY ({query}\n) TO STDOUT (FORMAT arrow)"
                 file = _ChunkFile(stack.enter_context(self.connection.cursor().copy(statement)).read)
             try:
-                with self.using():
+                with self.using(is_internal=True):
                     reader = pa.ipc.open_stream(file)
+                if len(reader.schema) != len(types):
+                    raise errors.ConflictError("the query's columns have just been altered; run it again", "40001")
                 batch = pa.RecordBatch.from_pylist([], schema=reader.schema)
                 while batch is not None:
-                    yield batch
-                    with self.using():
+                    yield with_all_offsets(batch)
+                    with self.using(is_internal=True):
                         batch = next(reader, None)
-                with self.using():
+                with self.using(is_internal=True):
                     file.read()  # Only the end of COPY confirms that the result is complete.
             finally:
                 if self.status == TransactionStatus.ACTIVE:
                     self.close()
+
+    def read_all(self, query: str, parameters: Parameters = None) -> Result:
+        types: list[SqlType] = []
+        result = Result(self.read_arrow(query, parameters, types), types)
+        result.to_arrow()
+        return result
+
+    def _targets(self, topic: str) -> dict[str, Target]:
+        # Selecting from a missing table would abort the transaction.
+        if self.look_up("SELECT to_regclass($1) IS NULL", identifier(topic))[0][0]:
+            return {}
+        empty = self.read_all(f"SELECT * FROM {identifier(topic)} LIMIT 0")
+        return {
+            field.name.lower(): Target(field.type, pa.types.is_string(field.type) and sql_type.oid in JSON_OIDS)
+            for field, sql_type in zip(empty.schema, empty._types, strict=True)
+        }
 
     def write(self, topic: str, frame: Frame, key: Columns) -> int:
         if isinstance(frame, list | tuple) and not frame:  # It has no columns to create a table from.
@@ -306,7 +364,7 @@ class Session(Poolable):
         options = f", KEY ({', '.join(map(literal, names))})" if names else ""
         statement = _without_nul(f"COPY {identifier(topic)} FROM STDIN (FORMAT arrow, CREATE{options})")
         try:
-            with contextlib.closing(encode(frame)) as chunks:
+            with contextlib.closing(encode(frame, functools.cache(lambda: self._targets(topic)))) as chunks:
                 return self._copy_in(statement, chunks)
         except errors.RequestError as error:
             # Such a hint names the options of `dlog topic import`.
@@ -318,7 +376,7 @@ class Session(Poolable):
         autocommit = self.status == TransactionStatus.IDLE
         cancelled = cancellation.get()
         stack = contextlib.ExitStack()
-        with self.using():
+        with self.using(is_internal=True):
             cursor = self.connection.cursor()
             copy = stack.enter_context(cursor.copy(statement))
         try:
@@ -334,7 +392,7 @@ class Session(Poolable):
             with self._lock, contextlib.suppress(psycopg.Error):
                 stack.__exit__(type(error), error, error.__traceback__)
             raise
-        with self.using(commits=autocommit):
+        with self.using(commits=autocommit, is_internal=True):
             stack.close()
         return cursor.rowcount
 
@@ -392,9 +450,7 @@ class SqlTransaction(Resource):
     def query_sql(self, query: str, parameters: Parameters = None) -> Result:
         """Like `Client.query_sql`, but reads the whole result, so that the next statement can run."""
         with self._exclusive() as session:
-            result = Result(session.read_arrow(query, parameters))
-            result.to_arrow()
-            return result
+            return session.read_all(query, parameters)
 
     def write(self, topic: str, frame: Frame, *, key: Columns = None) -> int:
         """Like `Client.write`. The rows, and a new table, become visible when the transaction commits."""

@@ -16,9 +16,10 @@ from psycopg.pq import ExecStatus
 from psycopg.pq.abc import PGresult
 
 from ._config import Config
+from ._parameters import Parameters
 from ._resource import WAKE_INTERVAL_S, Resource, Stream
 from ._result import Row
-from ._sql import Parameters, Session, literal
+from ._sql import Session, literal
 from .errors import CannotResumeError, ConflictError, Error, UnavailableError, UsageError
 
 # The node sends a progress row at least this often, unless a refresh is running.

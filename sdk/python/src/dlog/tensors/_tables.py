@@ -8,7 +8,8 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.parquet
 
-from .._sql import Parameters, identifier
+from .._parameters import Parameters
+from .._sql import identifier
 from ..errors import UsageError
 from ._dataset import Transaction, draft_of
 from ._tensor import Tensor, default_chunks
