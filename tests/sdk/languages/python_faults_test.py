@@ -1,5 +1,6 @@
 """Bad input, security and failures: each has its documented error, and no call hangs."""
 
+import asyncio
 import ctypes
 import dataclasses
 import os
@@ -10,6 +11,7 @@ import sys
 from datetime import datetime
 
 import dlog
+import dlog.aio
 import pytest
 from certificates import Authority
 from dlog.testing import Node
@@ -211,6 +213,17 @@ def test_a_cli_profile_secures_all_three_protocols(secure, run, tmp_path, monkey
             assert connection.pgconn.ssl_in_use
     with pytest.raises(dlog.UsageError, match="password"):
         dlog.connect(profile="prod", user="bob")
+
+
+def test_asyncio_connections_authenticate_over_tls_and_time_out(secure):
+    async def main():
+        async with await dlog.aio.connect(**secure) as client:
+            assert await (await client.query_sql("SELECT current_user")).scalar() == "ann"
+        async with await dlog.aio.connect(**secure, query_timeout=0.1) as client:
+            with pytest.raises(dlog.UnavailableError, match="no response"):
+                await client.query_sql(f"SELECT pg_sleep({PATIENCE_S})")
+
+    asyncio.run(main())
 
 
 @pytest.mark.parametrize("fault", ["password", "authority", "host name"])

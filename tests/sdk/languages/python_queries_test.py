@@ -251,7 +251,7 @@ def test_the_asyncio_classes_have_all_methods_of_the_blocking_ones():
         assert {member for member in missing if member[0] != "_"} <= {"kafka", "postgres", "try_send"}
 
 
-def test_asyncio_cancellation_frees_the_thread_and_loses_no_record(node, name):
+def test_asyncio_cancellation_loses_no_record(node, name):
     async def cancel(awaitable):
         with pytest.raises(TimeoutError):
             await asyncio.wait_for(awaitable, 0.1)
@@ -262,7 +262,6 @@ def test_asyncio_cancellation_frees_the_thread_and_loses_no_record(node, name):
             await asyncio.Event().wait()
 
     async def main():
-        asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
         async with await dlog.aio.connect(**node.options, timeout=PATIENCE_S) as client, asyncio.timeout(PATIENCE_S):
             await client.execute(f"CREATE TABLE {name} (n INT)")
             consumer = await client.consumer(name, group=name)

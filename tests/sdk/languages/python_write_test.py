@@ -147,7 +147,6 @@ def test_a_transaction_runs_one_statement_at_a_time(client, name):
 
 
 def test_a_transaction_rolls_back_while_another_thread_writes(client, name):
-    """This is what happens if an asyncio task is cancelled during the write."""
     started, left = threading.Event(), threading.Event()
 
     def batches():
@@ -187,11 +186,9 @@ def test_asyncio_writes_and_cancellation_stops_an_endless_source(node, name):
             started.set()
 
     async def main():
-        asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))  # The next write needs the same thread.
         async with await dlog.aio.connect(**node.options, timeout=PATIENCE_S) as client:
             writing = asyncio.ensure_future(client.write(name, stream(endless())))
-            await asyncio.sleep(0)
-            assert started.wait(PATIENCE_S)
+            assert await asyncio.to_thread(started.wait, PATIENCE_S)
             writing.cancel()
             assert await client.write(name, await client.query_sql("SELECT 1 AS id")) == 1
             async with client.sql_transaction() as transaction:

@@ -3,12 +3,13 @@
 import contextlib
 import functools
 import heapq
+import inspect
 import itertools
 import os
 import time
 import uuid
 import weakref
-from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
@@ -33,7 +34,7 @@ from ._ranges import Follower
 from ._receipt import Content, Keys, Receipt, checkpoint_of, digest, open_checkpoint, parse_trust, verify
 from ._resource import WAKE_INTERVAL_S, Pool, Resource
 from ._result import Result
-from ._sql import Session, SqlTransaction, literal, open_connection, time_arguments
+from ._sql import Isolation, Retries, Session, SqlTransaction, literal, open_connection, time_arguments
 from ._subscription import Subscription
 from ._table import Table
 from ._terms import Term
@@ -402,13 +403,33 @@ class Client(Resource):
             return session.look_up(query, *parameters)
 
     @contextlib.contextmanager
-    def sql_transaction(self) -> Iterator[SqlTransaction]:
-        """Commits at the end of the block, or rolls back on an exception. Run it again after a ConflictError.
-
-        The isolation level is REPEATABLE READ.
-        """
-        with self._sessions.borrow() as session, session.transaction() as transaction:
+    def sql_transaction(self, *, isolation: Isolation = "repeatable read") -> Iterator[SqlTransaction]:
+        """Commits at the end of the block, or rolls back on an exception. See also `run_sql_transaction`."""
+        with self._sessions.borrow() as session, session.transaction(isolation) as transaction:
             yield transaction
+
+    def run_sql_transaction[T](
+        self,
+        function: Callable[[SqlTransaction], T],
+        *,
+        isolation: Isolation = "repeatable read",
+        timeout: float | None = None,
+    ) -> T:
+        """Calls `function` in a transaction, commits, and returns its result.
+
+        After a serialization failure or a deadlock it calls `function` again, which must therefore have no other
+        effects. No attempt starts after `timeout` seconds, by default the client's. No other error is retried.
+        """
+        retries = Retries(self._config.timeout if timeout is None else timeout)
+        while True:
+            try:
+                with self.sql_transaction(isolation=isolation) as transaction:
+                    if inspect.iscoroutine(result := function(transaction)):
+                        result.close()
+                        raise errors.UsageError("an `async def` function needs the client of dlog.aio")
+                    return result
+            except errors.ConflictError as error:
+                time.sleep(retries.pause_after(error))
 
     def postgres(self) -> psycopg.Connection[Any]:
         """Opens a plain psycopg connection in autocommit mode. The caller must close it."""

@@ -6,6 +6,7 @@ import math
 import os
 import re
 import ssl
+import threading
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -121,6 +122,7 @@ class Known:
         self.cluster_id = ""
         self.listeners: dict[str, str] = {}
         self.brokers: list[str] = []
+        self.discovering = threading.Lock()
         # A weak reference to a function that gets the brokers from an open connection, within a timeout.
         self.find_brokers: Callable[[], Callable[[float], list[str]] | None] = lambda: None
 

@@ -1,22 +1,20 @@
 """Counters, ids, timestamps, leases and locks. The node decides; these classes call its SQL functions."""
 
 import contextlib
-import random
 import threading
 import time
 import uuid
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from . import errors
+from . import _waiting, errors
 from ._resource import Resource
-from ._sql import Session, cancellation, identifier
+from ._sql import Session, identifier
 
 if TYPE_CHECKING:
     from ._client import Client
 
 _RANGE_MAX = 65_536
-_POLL_MIN_S, _POLL_MAX_S = 0.004, 0.25
 # The leader's monotonic clock may run a few percent faster than this one.
 _VALID_SHARE = 15 / 16
 
@@ -99,17 +97,15 @@ class Leases:
         """Also returns when the successful request was sent."""
         holder = holder or f"dlog-python-{uuid.uuid4()}"
         query = "SELECT lease_acquire($1::TEXT, $2::TEXT, $3::TEXT, $4::BIGINT, $5::TEXT)"
-        deadline, pause = time.monotonic() + wait, _POLL_MIN_S
+        deadline, pauses = time.monotonic() + wait, _waiting.pauses()
         while True:
             sent = time.monotonic()
             (token,) = _call(self._client, query, _in_public(self._table), name, holder, round(ttl * 1000), value)
             if token is not None:
                 return Lease(name, holder, value, token), sent
-            cancelled = cancellation.get()
-            if (left := deadline - time.monotonic()) <= 0 or (cancelled and cancelled.is_set()):
+            if (left := deadline - time.monotonic()) <= 0:
                 raise errors.ConflictError(f"lease {name!r} has another holder", "55P03")
-            time.sleep(min(left, random.uniform(pause / 2, pause)))
-            pause = min(2 * pause, _POLL_MAX_S)
+            _waiting.sleep(min(left, next(pauses)))
 
     def acquire(
         self, name: str, *, ttl: float = 15, value: str = "", holder: str | None = None, wait: float = 0

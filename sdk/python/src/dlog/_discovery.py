@@ -9,6 +9,7 @@ from confluent_kafka.admin import AdminClient, ConfigResource, ResourceType
 from . import errors
 from ._config import Address, Config, parse_addresses
 from ._kafka import translate, translating
+from ._waiting import blocking
 
 _RESOURCE = "dlog:listeners"
 # A refresh delays the report of a failure, which must stay prompt while the whole cluster is down.
@@ -45,6 +46,19 @@ def _describe(config: Config, timeout: float) -> dict[str, str]:
             ) from error
 
 
+def _discover(config: Config, service: str) -> dict[str, str]:
+    """Concurrent first calls share one request. Each waits for at most the timeout."""
+    deadline = time.monotonic() + config.timeout
+    if not config.known.discovering.acquire(timeout=config.timeout):
+        raise errors.UnavailableError(f"timed out discovering the listeners of {config.bootstrap}")
+    try:
+        if service not in config.known.listeners:
+            config.known.listeners = _describe(config, max(0.1, deadline - time.monotonic()))
+        return config.known.listeners
+    finally:
+        config.known.discovering.release()
+
+
 def addresses(config: Config, listener: str) -> list[Address]:
     """Returns the given addresses of "postgres" or "http", or else the discovered ones."""
     if "oauth_cb" in config.settings:
@@ -55,7 +69,7 @@ def addresses(config: Config, listener: str) -> list[Address]:
     service = "https" if listener == "http" and config.tls else listener
     found = config.known.listeners
     if service not in found:
-        found = config.known.listeners = _describe(config, config.timeout)
+        found = blocking(_discover, config, service)
     if service not in found:
         reason = found.get(f"{service}.error")
         raise errors.UsageError(f'cannot discover a listener: {reason}; change that, or pass {listener}="HOST:PORT"')
@@ -81,7 +95,7 @@ def using[T](config: Config, listener: str, attempt: Callable[[list[Address]], T
         if config.listeners[listener]:
             raise
         try:
-            config.known.listeners = _describe(config, min(config.timeout, _REFRESH_TIMEOUT_S))
+            config.known.listeners = blocking(_describe, config, min(config.timeout, _REFRESH_TIMEOUT_S))
             current = addresses(config, listener)
         except errors.Error:
             current = known

@@ -6,7 +6,7 @@ from typing import Any
 
 import psycopg
 from psycopg.abc import Buffer
-from psycopg.adapt import AdaptersMap, Loader
+from psycopg.adapt import Loader
 from psycopg.types.json import Json, Jsonb, set_json_dumps, set_json_loads
 
 from ._documents import document_text, has_document
@@ -23,10 +23,10 @@ class _VectorLoader(Loader):
         return list(map(float, bytes(data)[1:-1].split(b",")))
 
 
-ADAPTERS = AdaptersMap(psycopg.adapters)
-ADAPTERS.register_loader(_VECTOR_OID, _VectorLoader)
-set_json_dumps(document_text, ADAPTERS)
-set_json_loads(from_json, ADAPTERS)
+def register_adapters(connection: psycopg.BaseConnection[Any]) -> None:
+    connection.adapters.register_loader(_VECTOR_OID, _VectorLoader)
+    set_json_dumps(document_text, connection)
+    set_json_loads(from_json, connection)
 
 
 def _too_precise(value: object) -> UsageError:

@@ -11,11 +11,11 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator
 from typing import Self
 
+from . import _waiting
 from .errors import Error, ForkError, UsageError
 
 # Blocking calls wake up at this interval to notice Ctrl-C, or a close() from another thread.
 WAKE_INTERVAL_S = 0.1
-_IDLE_MAX = 8
 
 
 class Resource:
@@ -109,6 +109,7 @@ class Pool[Member: Poolable]:
         self._owner = owner
         self._create = create
         self._idle: list[Member] = []
+        self._slots = _waiting.Slots()
 
     def _take(self) -> Member:
         self._owner._check()
@@ -126,14 +127,18 @@ class Pool[Member: Poolable]:
 
     @contextlib.contextmanager
     def borrow(self) -> Iterator[Member]:
-        member = self._take()
-        try:
+        with contextlib.ExitStack() as stack:
+            if _waiting.is_on_loop():
+                stack.callback(_waiting.wait(self._slots.acquire()))
+            member = self._take()
+            stack.callback(self._give_back, member)
             yield member
-        finally:
-            if len(self._idle) < _IDLE_MAX and member._is_reusable():
-                self._idle.append(member)
-            else:
-                member.close()
+
+    def _give_back(self, member: Member) -> None:
+        if len(self._idle) < _waiting.CONCURRENCY and member._is_reusable():
+            self._idle.append(member)
+        else:
+            member.close()
 
 
 class Stream[T](Resource, ABC):

@@ -1,5 +1,6 @@
 """SQL sessions over psycopg: deadlines, error translation, Arrow transfer and transactions."""
 
+import asyncio
 import contextlib
 import contextvars
 import functools
@@ -7,11 +8,12 @@ import io
 import os
 import re
 import selectors
+import socket
 import threading
 import time
 from collections.abc import Callable, Generator, Iterator
 from datetime import UTC, datetime
-from typing import Any
+from typing import Any, Literal, get_args
 
 import psycopg
 import pyarrow as pa
@@ -20,19 +22,22 @@ from psycopg.generators import fetch_many, send
 from psycopg.pq import ExecStatus, TransactionStatus
 from psycopg.pq.abc import PGconn, PGresult
 from psycopg.types.numeric import FloatDumper
+from psycopg.waiting import wait_async
 
-from . import _discovery, errors
+from . import _discovery, _waiting, errors
 from ._columns import JSON_OIDS, SqlType, sql_types, with_all_offsets
 from ._config import Address, Config
 from ._encoding import require_aware
 from ._frames import Columns, Frame, Target, encode
 from ._lexer import single_query
-from ._parameters import ADAPTERS, Parameters, adapt
-from ._resource import Poolable, Resource
+from ._parameters import Parameters, adapt, register_adapters
+from ._resource import WAKE_INTERVAL_S, Poolable, Resource
 from ._result import Result
 
-# The asyncio client sets this event when the calling task is cancelled.
-cancellation: contextvars.ContextVar[threading.Event | None] = contextvars.ContextVar("cancellation", default=None)
+Isolation = Literal["read committed", "repeatable read", "serializable"]
+
+# The transaction whose statement is running. A write's source inherits it, even in another thread.
+_running: contextvars.ContextVar[SqlTransaction | None] = contextvars.ContextVar("running", default=None)
 
 # Such a statement, or one after it, can commit in a transaction block. A false match only makes an error more cautious.
 _ENDS_TRANSACTION = re.compile(r"(?i)(^|;|\*/|--.*[\r\n])\s*(commit|end|rollback|abort)\b")
@@ -130,8 +135,13 @@ def _open_any[Connection: psycopg.Connection[Any]](
 def _connect[Connection: psycopg.Connection[Any]](
     kind: type[Connection], config: Config, addresses: list[Address], options: dict[str, Any]
 ) -> Connection:
+    options = {**config.libpq(addresses), **options}
     try:
-        return kind.connect(autocommit=True, prepare_threshold=None, **config.libpq(addresses), **options)
+        if _waiting.is_on_loop():
+            opened = _waiting.wait(psycopg.AsyncConnection.connect(**options))
+            connection = kind(vars(opened).pop("pgconn"))
+        else:
+            connection = kind.connect(**options)
     except psycopg.Error as error:
         # libpq reports no SQLSTATE for a failed connection attempt.
         message = f"cannot connect to the PostgreSQL listener: {error}"
@@ -140,6 +150,12 @@ def _connect[Connection: psycopg.Connection[Any]](
         if "certificate" in message or "support SSL" in message:
             raise errors.TlsError(message) from error
         raise errors.UnavailableError(message) from error
+    connection.autocommit, connection.prepare_threshold = True, None
+    return connection
+
+
+class _InterruptedError(Exception):
+    """Not a TimeoutError, which psycopg would take for an error of the socket."""
 
 
 class _GuardedConnection(psycopg.Connection[Any]):
@@ -147,26 +163,48 @@ class _GuardedConnection(psycopg.Connection[Any]):
 
     timeout = float("inf")
     interrupted = False
+    is_awaited = False
+
+    def close(self) -> None:
+        """The node cancels a statement when its client disconnects, but not after libpq's Terminate message."""
+        if self.info.transaction_status == TransactionStatus.ACTIVE:
+            with contextlib.suppress(OSError), socket.socket(fileno=socket.dup(self.fileno())) as duplicate:
+                duplicate.shutdown(socket.SHUT_RDWR)
+        super().close()
 
     def wait[T](self, gen: PQGen[T], *args: Any, **kwargs: Any) -> T:
         try:
+            if _waiting.is_on_loop():
+                return _waiting.wait(self._wait_async(self._guard(gen)))
             return super().wait(self._guard(gen), *args, **kwargs)
-        except TimeoutError as error:
-            self.close()  # The node cancels the statement when its client disconnects.
+        except _InterruptedError as error:
+            self.close()
             raise psycopg.OperationalError(str(error)) from None
+
+    async def _wait_async[T](self, operation: PQGen[T]) -> T:
+        self.is_awaited = True
+        try:
+            return await wait_async(operation, self.pgconn.socket, WAKE_INTERVAL_S)
+        except asyncio.CancelledError:
+            self.interrupted = True
+            raise
+        finally:
+            self.is_awaited = False
+            if self.interrupted:
+                self.close()
 
     def _guard[T](self, operation: PQGen[T]) -> PQGen[T]:
         deadline = time.monotonic() + self.timeout
-        cancelled = cancellation.get()
+        cancelled = _waiting.cancellation.get()
         try:
             state = next(operation)
             while True:
                 # psycopg resumes the generator ten times a second, even if the socket is not ready.
                 state = operation.send((yield state))
                 if self.interrupted or (cancelled and cancelled.is_set()):
-                    raise TimeoutError("the statement was interrupted by the client")
+                    raise _InterruptedError("the statement was interrupted by the client")
                 if time.monotonic() > deadline:
-                    raise TimeoutError(f"no response within the timeout of {self.timeout:g} s")
+                    raise _InterruptedError(f"no response within the timeout of {self.timeout:g} s")
         except StopIteration as end:
             result: T = end.value
             return result
@@ -234,9 +272,8 @@ class Session(Poolable):
         self._lock = threading.RLock()
         options = "-c default_transaction_read_only=on" if read_only else ""
         order = "random" if any_node else None
-        self.connection = open_connection(
-            _GuardedConnection, config, options=options, load_balance_hosts=order, context=ADAPTERS
-        )
+        self.connection = open_connection(_GuardedConnection, config, options=options, load_balance_hosts=order)
+        register_adapters(self.connection)
         try:
             super().__init__(parent)
         except errors.UsageError:  # Another thread has closed the parent meanwhile.
@@ -245,8 +282,9 @@ class Session(Poolable):
 
     def _release(self) -> None:
         self.connection.interrupted = True
-        with self._lock:
-            self.connection.close()
+        if not self.connection.is_awaited:  # An event loop watches the socket, so its task must close it.
+            with self._lock:
+                self.connection.close()
 
     def _abandon(self) -> None:
         # The child's copy of the socket would keep the session and its locks alive after the parent has died.
@@ -364,8 +402,15 @@ class Session(Poolable):
         options = f", KEY ({', '.join(map(literal, names))})" if names else ""
         statement = _without_nul(f"COPY {identifier(topic)} FROM STDIN (FORMAT arrow, CREATE{options})")
         try:
-            with contextlib.closing(encode(frame, functools.cache(lambda: self._targets(topic)))) as chunks:
-                return self._copy_in(statement, chunks)
+            chunks = _waiting.blocking(encode, frame, functools.cache(lambda: self._targets(topic)))
+            try:
+                return self._copy_in(statement, iter(lambda: _waiting.blocking(next, chunks, b""), b""))
+            finally:
+                with contextlib.suppress(ValueError):  # The thread of a cancelled task may still be in the source.
+                    chunks.close()
+        except asyncio.CancelledError:
+            self.close()  # That thread may also still use the connection.
+            raise
         except errors.RequestError as error:
             # Such a hint names the options of `dlog topic import`.
             error.args = (re.sub(r"\nHINT: .* --[a-z].*", "", str(error)),)
@@ -374,7 +419,6 @@ class Session(Poolable):
     def _copy_in(self, statement: str, chunks: Iterator[bytes]) -> int:
         """The node commits only after the end of the data, so an earlier failure has no effect."""
         autocommit = self.status == TransactionStatus.IDLE
-        cancelled = cancellation.get()
         stack = contextlib.ExitStack()
         with self.using(is_internal=True):
             cursor = self.connection.cursor()
@@ -385,10 +429,10 @@ class Session(Poolable):
                     copy.write(chunk)
                     # libpq would otherwise buffer without limit if the node is slower than the source.
                     self.flush()
-                if cancelled and cancelled.is_set():
-                    raise errors.UnavailableError("the write was interrupted by the client")
             self._check()
         except BaseException as error:
+            if isinstance(error, asyncio.CancelledError):
+                self.close()  # A cancelled task must not wait for the node.
             with self._lock, contextlib.suppress(psycopg.Error):
                 stack.__exit__(type(error), error, error.__traceback__)
             raise
@@ -397,9 +441,11 @@ class Session(Poolable):
         return cursor.rowcount
 
     @contextlib.contextmanager
-    def transaction(self) -> Iterator[SqlTransaction]:
+    def transaction(self, isolation: Isolation) -> Iterator[SqlTransaction]:
+        if not isinstance(isolation, str) or isolation.lower() not in get_args(Isolation):
+            raise errors.UsageError(f"isolation must be one of {get_args(Isolation)}, not {isolation!r}")
         with self.using(timeout=self._config.timeout):
-            self.connection.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")
+            self.connection.execute(f"BEGIN ISOLATION LEVEL {isolation}".encode())
         transaction = SqlTransaction(self)
         try:
             yield transaction
@@ -411,35 +457,47 @@ class Session(Poolable):
                     self.connection.execute("COMMIT")
         finally:
             transaction.close()
-            if transaction._lock.locked():  # Another thread is in a statement, as after the cancellation of a task.
+            if transaction._lock.locked():  # Another thread or task is in a statement.
                 self.close()
             elif self.status != TransactionStatus.IDLE:
                 with contextlib.suppress(errors.Error), self.using(timeout=self._config.timeout):
                     self.connection.execute("ROLLBACK")
 
 
+class Retries:
+    """Decides whether and when a transaction runs again."""
+
+    def __init__(self, timeout: float) -> None:
+        self._deadline = time.monotonic() + timeout
+        self._pauses = _waiting.pauses()
+
+    def pause_after(self, error: errors.ConflictError) -> float:
+        """Raises `error` unless it is a serialization failure or a deadlock, and there is time left."""
+        if error.code not in ("40001", "40P01") or (left := self._deadline - time.monotonic()) <= 0:
+            raise error
+        return min(left, next(self._pauses))
+
+
 class SqlTransaction(Resource):
-    """Statements that share one snapshot and commit together."""
+    """Statements that commit together."""
 
     def __init__(self, session: Session) -> None:
         super().__init__(session)
         self._session = session
         self._lock = threading.Lock()
-        self._thread: int | None = None
 
     @contextlib.contextmanager
     def _exclusive(self) -> Iterator[Session]:
         """Runs one statement at a time. Another one would wait forever for psycopg's lock between two steps of COPY."""
         self._check()
         timeout = min(self._session._config.query_timeout, threading.TIMEOUT_MAX)
-        if self._thread == threading.get_ident() or not self._lock.acquire(timeout=timeout):
+        if _running.get() is self or not self._lock.acquire(timeout=timeout):
             raise errors.UsageError("the transaction is running another statement; a write's source cannot use it")
         try:
-            self._thread = threading.get_ident()
             self._check()
-            yield self._session
+            with _running.set(self):
+                yield self._session
         finally:
-            self._thread = None
             self._lock.release()
 
     def execute(self, statement: str, parameters: Parameters = None) -> Result:

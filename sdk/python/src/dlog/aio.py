@@ -1,6 +1,7 @@
 """The asyncio client: `async with await dlog.aio.connect(...) as client`.
 
-Methods take the same arguments as their blocking counterparts, which they run in the event loop's default executor.
+Methods take the same arguments as their blocking counterparts. SQL uses non-blocking connections on the event loop.
+A call of librdkafka or HTTP, and the conversion of a frame, runs in a thread of its own.
 Waiting on a stream occupies no thread, and cancelling the wait loses no item. Cancelling a statement interrupts it on
 the node. A cancelled write may still take effect.
 """
@@ -9,16 +10,17 @@ import asyncio
 import contextlib
 import functools
 import itertools
-import threading
 import time
-from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator
-from typing import Any, Concatenate, Self
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Iterator
+from typing import Any, Concatenate, Protocol, Self
 
 import pyarrow as pa
 
 import dlog
 
 from . import _frames, _resource, _sql, actors
+from ._parameters import Parameters
+from ._waiting import Slots, in_thread, on_loop
 
 __all__ = [
     "Admin",
@@ -41,30 +43,34 @@ __all__ = [
 
 
 _POLL_INTERVAL_S = 0.01
+_STEP = 1000
+
+
+_threads = Slots()
+
+
+class _Runner(Protocol):
+    async def __call__[**P, T](self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T: ...
 
 
 async def _run[**P, T](function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
-    cancelled = threading.Event()
-
-    def call() -> T:
-        _sql.cancellation.set(cancelled)  # to_thread() runs this in a copy of the context.
-        return function(*args, **kwargs)
-
+    """Starts new work in a thread. Calls that end work, such as `close`, do not wait for a slot."""
+    release = await _threads.acquire()
     try:
-        return await asyncio.to_thread(call)
-    except asyncio.CancelledError:
-        cancelled.set()
-        raise
+        return await in_thread(function, *args, **kwargs)
+    finally:
+        release()
 
 
-async def _iterate[T](items: Iterator[T], step: int) -> AsyncIterator[T]:
-    while chunk := await _run(lambda: list(itertools.islice(items, step))):
+async def _iterate[T](items: Iterator[T], step: int, run: _Runner) -> AsyncIterator[T]:
+    while chunk := await run(lambda: list(itertools.islice(items, step))):
         for item in chunk:
             yield item
+        await asyncio.sleep(0)  # Buffered items must not starve other tasks.
 
 
 @contextlib.asynccontextmanager
-async def _entered[T](manager: contextlib.AbstractContextManager[T]) -> AsyncIterator[T]:
+async def _entered_in_thread[T](manager: contextlib.AbstractContextManager[T]) -> AsyncIterator[T]:
     # Every entry needs its exit, even if the task is cancelled while a thread is still entering.
     entering = asyncio.ensure_future(_run(manager.__enter__))
     try:
@@ -72,9 +78,9 @@ async def _entered[T](manager: contextlib.AbstractContextManager[T]) -> AsyncIte
     except BaseException as error:
         await asyncio.wait([entering])
         if entering.exception() is None:
-            await asyncio.shield(_run(manager.__exit__, type(error), error, error.__traceback__))
+            await asyncio.shield(in_thread(manager.__exit__, type(error), error, error.__traceback__))
         raise
-    await asyncio.shield(_run(manager.__exit__, None, None, None))
+    await asyncio.shield(in_thread(manager.__exit__, None, None, None))
 
 
 class _Wrapper[Sync]:
@@ -91,11 +97,11 @@ class _Wrapper[Sync]:
 
 
 def _wrapped[S, **P, T, W](
-    method: Callable[Concatenate[S, P], T], wrap: Callable[[T], W]
+    method: Callable[Concatenate[S, P], T], wrap: Callable[[T], W], run: _Runner = _run
 ) -> Callable[Concatenate[_Wrapper[S], P], Coroutine[Any, Any, W]]:
     @functools.wraps(method)
     async def call(self: _Wrapper[S], /, *args: P.args, **kwargs: P.kwargs) -> W:
-        return wrap(await _run(method, self.sync, *args, **kwargs))
+        return wrap(await run(method, self.sync, *args, **kwargs))
 
     return call
 
@@ -106,12 +112,31 @@ def _threaded[S, **P, T](
     return _wrapped(method, lambda result: result)
 
 
+def _awaited[S, **P, T](
+    method: Callable[Concatenate[S, P], T],
+) -> Callable[Concatenate[_Wrapper[S], P], Coroutine[Any, Any, T]]:
+    """Wraps a method that uses only SQL."""
+    return _wrapped(method, lambda result: result, on_loop)
+
+
+def _converted[**P, T](
+    method: Callable[Concatenate[dlog.Result, P], T],
+) -> Callable[Concatenate[_Wrapper[dlog.Result], P], Coroutine[Any, Any, T]]:
+    @functools.wraps(method)
+    async def call(self: _Wrapper[dlog.Result], /, *args: P.args, **kwargs: P.kwargs) -> T:
+        table = await on_loop(self.sync.to_arrow)
+        is_quick = method is dlog.Result.rows and len(table) <= _STEP  # The others may import a large library.
+        return await (on_loop if is_quick else _run)(method, self.sync, *args, **kwargs)
+
+    return call
+
+
 def _iterated[S, **P, T](
-    method: Callable[Concatenate[S, P], Iterator[T]], step: int = 1000
+    method: Callable[Concatenate[S, P], Iterator[T]], run: _Runner = _run, step: int = _STEP
 ) -> Callable[Concatenate[_Wrapper[S], P], AsyncIterator[T]]:
     @functools.wraps(method)
     def call(self: _Wrapper[S], /, *args: P.args, **kwargs: P.kwargs) -> AsyncIterator[T]:
-        return _iterate(method(self.sync, *args, **kwargs), step)
+        return _iterate(method(self.sync, *args, **kwargs), step, run)
 
     return call
 
@@ -134,14 +159,14 @@ def _until_accepted[S, **P](
 class _Closing[Resource: _resource.Resource](_Wrapper[Resource]):
     async def close(self) -> None:
         """Releases the connections."""
-        await asyncio.shield(_run(self.sync.close))
+        await asyncio.shield(in_thread(self.sync.close))
 
     async def __aenter__(self) -> Self:
         self.sync.__enter__()
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        await asyncio.shield(_run(self.sync.__exit__, kind, error, traceback))
+        await asyncio.shield(in_thread(self.sync.__exit__, kind, error, traceback))
 
 
 class Stream[T](_Closing[_resource.Stream[T]]):
@@ -223,7 +248,7 @@ class TransactionalProducer(Producer):
 
     @contextlib.asynccontextmanager
     async def transaction(self) -> AsyncIterator[Self]:
-        async with _entered(self.sync.transaction()):
+        async with _entered_in_thread(self.sync.transaction()):
             yield self
 
     async def send_offsets(self, consumer: Consumer, records: Iterable[dlog.Record]) -> None:
@@ -233,13 +258,13 @@ class TransactionalProducer(Producer):
 class Result(_Closing[dlog.Result]):
     """See `dlog.Result`."""
 
-    rows = _threaded(dlog.Result.rows)
-    scalar = _threaded(dlog.Result.scalar)
-    to_arrow = _threaded(dlog.Result.to_arrow)
-    to_pandas = _threaded(dlog.Result.to_pandas)
-    to_polars = _threaded(dlog.Result.to_polars)
-    batches = _iterated(dlog.Result.batches, 1)
-    __aiter__ = _iterated(dlog.Result.__iter__)
+    rows = _converted(dlog.Result.rows)
+    scalar = _awaited(dlog.Result.scalar)
+    to_arrow = _awaited(dlog.Result.to_arrow)
+    to_pandas = _converted(dlog.Result.to_pandas)
+    to_polars = _converted(dlog.Result.to_polars)
+    batches = _iterated(dlog.Result.batches, on_loop, 1)
+    __aiter__ = _iterated(dlog.Result.__iter__, on_loop)
 
     @property
     def columns(self) -> list[str]:
@@ -264,21 +289,31 @@ def _blocking(frame: _frames.Frame | Result) -> _frames.Frame:
 class SqlTransaction(_Closing[dlog.SqlTransaction]):
     """See `dlog.SqlTransaction`."""
 
-    execute = _wrapped(dlog.SqlTransaction.execute, Result)
-    query_sql = _wrapped(dlog.SqlTransaction.query_sql, Result)
+    def __init__(self, sync: dlog.SqlTransaction) -> None:
+        super().__init__(sync)
+        self._turn = asyncio.Lock()  # The blocking object's own lock would block the event loop.
+
+    async def execute(self, statement: str, parameters: Parameters = None) -> Result:
+        async with self._turn:
+            return Result(await on_loop(self.sync.execute, statement, parameters))
+
+    async def query_sql(self, query: str, parameters: Parameters = None) -> Result:
+        async with self._turn:
+            return Result(await on_loop(self.sync.query_sql, query, parameters))
 
     async def write(self, topic: str, frame: _frames.Frame | Result, *, key: _frames.Columns = None) -> int:
-        return await _run(self.sync.write, topic, _blocking(frame), key=key)
+        async with self._turn:
+            return await on_loop(self.sync.write, topic, _blocking(frame), key=key)
 
 
 class Table(_Wrapper[dlog.Table]):
     """See `dlog.Table`."""
 
-    get = _threaded(dlog.Table.get)
-    get_many = _threaded(dlog.Table.get_many)
+    get = _awaited(dlog.Table.get)
+    get_many = _awaited(dlog.Table.get_many)
     put = _threaded(dlog.Table.put)
     delete = _threaded(dlog.Table.delete)
-    scan = _iterated(dlog.Table.scan)
+    scan = _iterated(dlog.Table.scan, on_loop)
     watch = _wrapped(dlog.Table.watch, Watch)
 
 
@@ -299,16 +334,16 @@ class Host(_Closing[actors.Host]):
 class Facts(_Wrapper[dlog.Facts]):
     """See `dlog.Facts`."""
 
-    transact = _threaded(dlog.Facts.transact)
-    entity = _threaded(dlog.Facts.entity)
-    history = _threaded(dlog.Facts.history)
+    transact = _awaited(dlog.Facts.transact)
+    entity = _awaited(dlog.Facts.entity)
+    history = _awaited(dlog.Facts.history)
 
 
 class Counter(_Wrapper[dlog.Counter]):
     """See `dlog.Counter`."""
 
-    next = _threaded(dlog.Counter.next)
-    take = _threaded(dlog.Counter.take)
+    next = _awaited(dlog.Counter.next)
+    take = _awaited(dlog.Counter.take)
 
 
 class Lock(_Closing[dlog.Lock]):
@@ -324,14 +359,14 @@ class Lock(_Closing[dlog.Lock]):
 
 
 class Leases(_Wrapper[dlog.Leases]):
-    """See `dlog.Leases`. Waiting for a lease occupies a thread."""
+    """See `dlog.Leases`. Each held lock has a thread that renews it."""
 
-    acquire = _threaded(dlog.Leases.acquire)
-    renew = _threaded(dlog.Leases.renew)
-    release = _threaded(dlog.Leases.release)
-    describe = _threaded(dlog.Leases.describe)
-    lock = _wrapped(dlog.Leases.lock, Lock)
-    campaign = _wrapped(dlog.Leases.campaign, Lock)
+    acquire = _awaited(dlog.Leases.acquire)
+    renew = _awaited(dlog.Leases.renew)
+    release = _awaited(dlog.Leases.release)
+    describe = _awaited(dlog.Leases.describe)
+    lock = _wrapped(dlog.Leases.lock, Lock, on_loop)
+    campaign = _wrapped(dlog.Leases.campaign, Lock, on_loop)
 
 
 class Admin(_Closing[dlog.Admin]):
@@ -363,20 +398,20 @@ class Client(_Closing[dlog.Client]):
     consume_from_timestamp = _threaded(dlog.Client.consume_from_timestamp)
     consumer = _wrapped(dlog.Client.consumer, Consumer)
     table = _wrapped(dlog.Client.table, Table)
-    facts = _wrapped(dlog.Client.facts, Facts)
-    transact = _threaded(dlog.Client.transact)
-    entity_at = _threaded(dlog.Client.entity_at)
-    history = _threaded(dlog.Client.history)
+    facts = _wrapped(dlog.Client.facts, Facts, on_loop)
+    transact = _awaited(dlog.Client.transact)
+    entity_at = _awaited(dlog.Client.entity_at)
+    history = _awaited(dlog.Client.history)
     dataset = _threaded(dlog.Client.dataset)  # The dataset's own methods block, but its stores are asynchronous.
     host = _wrapped(dlog.Client.host, Host)
-    counter = _wrapped(dlog.Client.counter, Counter)
-    snowflake_ids = _threaded(dlog.Client.snowflake_ids)
-    timestamps = _threaded(dlog.Client.timestamps)
-    leases = _wrapped(dlog.Client.leases, Leases)
-    execute = _wrapped(dlog.Client.execute, Result)
-    query_sql = _wrapped(dlog.Client.query_sql, Result)
-    query_cypher = _wrapped(dlog.Client.query_cypher, Result)
-    query_sparql = _wrapped(dlog.Client.query_sparql, Result)
+    counter = _wrapped(dlog.Client.counter, Counter, on_loop)
+    snowflake_ids = _awaited(dlog.Client.snowflake_ids)
+    timestamps = _awaited(dlog.Client.timestamps)
+    leases = _wrapped(dlog.Client.leases, Leases, on_loop)
+    execute = _wrapped(dlog.Client.execute, Result, on_loop)
+    query_sql = _wrapped(dlog.Client.query_sql, Result, on_loop)
+    query_cypher = _wrapped(dlog.Client.query_cypher, Result, on_loop)
+    query_sparql = _wrapped(dlog.Client.query_sparql, Result, on_loop)
     stream_sql = _wrapped(dlog.Client.stream_sql, Subscription)
     scan = _threaded(dlog.Client.scan)
     log_keys = _threaded(dlog.Client.log_keys)
@@ -387,7 +422,7 @@ class Client(_Closing[dlog.Client]):
     notarize = _threaded(dlog.Client.notarize)
 
     async def write(self, topic: str, frame: _frames.Frame | Result, *, key: _frames.Columns = None) -> int:
-        return await _run(self.sync.write, topic, _blocking(frame), key=key)
+        return await on_loop(self.sync.write, topic, _blocking(frame), key=key)
 
     def actor(self, type: str, key: str, *, max_lag: int | None = None, reply_to: str | None = None) -> ActorRef:
         return ActorRef(self.sync.actor(type, key, max_lag=max_lag, reply_to=reply_to))
@@ -398,13 +433,38 @@ class Client(_Closing[dlog.Client]):
 
     @contextlib.asynccontextmanager
     async def transaction(self) -> AsyncIterator[TransactionalProducer]:
-        async with _entered(self.sync.transaction()) as producer:
+        async with _entered_in_thread(self.sync.transaction()) as producer:
             yield TransactionalProducer(producer)
 
     @contextlib.asynccontextmanager
-    async def sql_transaction(self) -> AsyncIterator[SqlTransaction]:
-        async with _entered(self.sync.sql_transaction()) as transaction:
-            yield SqlTransaction(transaction)
+    async def sql_transaction(self, *, isolation: _sql.Isolation = "repeatable read") -> AsyncIterator[SqlTransaction]:
+        manager = self.sync.sql_transaction(isolation=isolation)
+        transaction = SqlTransaction(await on_loop(manager.__enter__))
+        try:
+            yield transaction
+            await transaction._turn.acquire()  # The statements of other tasks precede the commit.
+        except BaseException as error:
+            await on_loop(manager.__exit__, type(error), error, error.__traceback__)
+            raise
+        try:
+            await on_loop(manager.__exit__, None, None, None)
+        finally:
+            transaction._turn.release()
+
+    async def run_sql_transaction[T](
+        self,
+        function: Callable[[SqlTransaction], Awaitable[T]],
+        *,
+        isolation: _sql.Isolation = "repeatable read",
+        timeout: float | None = None,
+    ) -> T:
+        retries = _sql.Retries(self.sync._config.timeout if timeout is None else timeout)
+        while True:
+            try:
+                async with self.sql_transaction(isolation=isolation) as transaction:
+                    return await function(transaction)
+            except dlog.ConflictError as error:
+                await asyncio.sleep(retries.pause_after(error))
 
 
 def _connector[**P](function: Callable[P, dlog.Client]) -> Callable[P, Coroutine[Any, Any, Client]]:
