@@ -1,6 +1,9 @@
 """An actor's fields keep their values, and a class whose state would be lost is rejected."""
 
+import copy
+import dataclasses
 import enum
+import itertools
 import json
 import math
 from dataclasses import dataclass, field, make_dataclass
@@ -14,6 +17,8 @@ import pytest
 from dlog import UsageError
 from dlog.actors import Actor, handler
 from dlog.actors._actor import Behavior, Context
+from generated import documents, generated
+from hypothesis import strategies as st
 
 
 class Color(enum.Enum):
@@ -189,3 +194,106 @@ def test_values_survive_eviction_and_sql_can_filter_them(client, name):
     ]
     for condition in conditions:
         assert client._look_up(f"SELECT count(*) FROM {name}_state WHERE {condition}") == [(1,)], condition
+
+
+# A newer release has added members to the state at every depth, and this one does not know them.
+
+
+@dataclass(frozen=True, slots=True)
+class Tag:
+    label: str = ""
+
+
+@dataclass
+class Part:
+    id: int = 0
+    tag: Tag | None = None
+    parts: list[Part] = field(default_factory=list)
+    named: dict[str, Part] = field(default_factory=dict)
+
+
+class Machine(Actor):
+    root: Part = field(default_factory=Part)
+    change: ClassVar[Any] = None
+
+    def on_message(self, type, body):
+        Machine.change(self.root)
+        return self.root
+
+
+UNKNOWN = documents(st.integers(), st.text("xyü", max_size=2))
+
+
+@st.composite
+def states(draw):
+    ids = itertools.count(1)
+
+    def part(depth):
+        count = st.integers(0, 3 - depth)
+        return draw(UNKNOWN) | {
+            "id": next(ids),
+            "tag": draw(st.none() | UNKNOWN.map(lambda unknown: unknown | {"label": ""})),
+            "parts": [part(depth + 1) for _ in range(draw(count))],
+            "named": {f"n{index}": part(depth + 2) for index in range(draw(count) // 2)},
+        }
+
+    return part(0)
+
+
+def members(part):
+    """Changes a dataclass and its JSON object in the same way."""
+    return part if isinstance(part, dict) else vars(part)
+
+
+def replaced(value, **changes):
+    return value | changes if isinstance(value, dict) else dataclasses.replace(value, **changes)
+
+
+def new_part(like):
+    return dataclasses.asdict(Part()) if isinstance(like, dict) else Part()
+
+
+CHANGES = [
+    lambda part: part.update(id=-part["id"]),
+    lambda part: part.update(tag=part["tag"] and replaced(part["tag"], label="changed")),
+    lambda part: part.update(named={name: replaced(each, id=0) for name, each in part["named"].items()}),
+    lambda part: part.update(parts=copy.deepcopy(part["parts"])),
+    lambda part: part["parts"].reverse(),
+    lambda part: part["parts"] and part["parts"].pop(0),
+    lambda part: part["parts"] and part["parts"].insert(0, new_part(part["parts"][0])),
+    lambda part: part["parts"] and part["named"].update(moved=part["parts"].pop()),
+    lambda part: (old := part["named"].get("n0")) and part["named"].update(moved=old, n0=new_part(old)),
+]
+
+
+def run_machine(state, change):
+    Machine.change = change
+    return run(Machine, '{"Change":{}}', json.dumps({"root": state}))
+
+
+@generated(50, state=states(), path=st.lists(st.integers(0, 2), max_size=2), change=st.sampled_from(CHANGES))
+def test_unknown_members_stay_with_their_object_at_every_depth(state, path, change):
+    def apply(part):
+        for index in path:
+            if parts := members(part)["parts"]:
+                part = parts[index % len(parts)]
+        change(members(part))
+
+    outcome = run_machine(state, apply)
+    apply(state)
+    assert outcome.code == "ok", outcome.text
+    assert json.loads(outcome.state)["root"] == state
+    assert list(json.loads(outcome.text)) == ["id", "tag", "parts", "named"]
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda root: root.parts.append(dataclasses.replace(root.parts.pop(), id=2)),
+        lambda root: root.named.update(done=dataclasses.replace(root.parts.pop(), id=2)),
+    ],
+)
+def test_an_object_that_may_have_been_copied_without_its_unknown_members_fails_the_attempt(change):
+    assert run_machine({"parts": [{"id": 1, "tag": {"colour": "red"}}], "colour": "red"}, change).state.count("red") == 2
+    outcome = run_machine({"parts": [{"id": 1, "colour": "red"}]}, change)
+    assert "a Part with the unknown member 'colour' was removed" in outcome.text

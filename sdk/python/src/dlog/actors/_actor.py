@@ -17,6 +17,7 @@ from .._producer import Headers, encode_headers
 from ..errors import UsageError
 from . import _format
 from ._format import Message, RejectedError, check_name, converter, encode_actor_key, encode_message
+from ._unknown import UnknownMembers
 
 HeaderList = list[tuple[str, bytes | None]]
 
@@ -278,11 +279,11 @@ class Behavior:
             _format.check_fields(message, set())
             self._handlers[message.__name__] = (method, converter(message, False))
         try:
-            self.initial = self._store(kind(), {})
+            self.initial = self._store(kind(), {}, UnknownMembers())
         except (TypeError, ValueError) as error:
             raise UsageError(f"each field of {kind.__name__} needs a default of its type: {error}") from error
 
-    def _load(self, state: str) -> tuple[Actor, dict[str, Any]]:
+    def _load(self, state: str, unknown: UnknownMembers) -> tuple[Actor, dict[str, Any]]:
         members = _format.parse(state)
         version = members.pop("actor_version", None) or 1
         if version > self._kind._version:
@@ -292,11 +293,12 @@ class Behavior:
         # A missing member and null both mean None, or else the field's default.
         present = {name: members.get(name) for name in self._decoders}
         present = {name: value for name, value in present.items() if value is not None or name in self._nullable}
-        return self._kind(**_format.convert_members(self._decoders, present)), members
+        return unknown.load(lambda: self._kind(**_format.convert_members(self._decoders, present))), members
 
-    def _store(self, actor: Actor, members: dict[str, Any]) -> str:
+    def _store(self, actor: Actor, members: dict[str, Any], unknown: UnknownMembers) -> str:
         _format.check_attributes(actor, self._attributes)
         members.update(_format.convert_members(self._encoders, {name: getattr(actor, name) for name in self.columns}))
+        unknown.restore(actor, members)
         for name, column in self.columns.items():
             if (value := members[name]) is not None and not _fits(value, column):
                 raise ValueError(f"{name}: {value!r:.60} does not fit a column of type {column}")
@@ -321,13 +323,14 @@ class Behavior:
             return Outcome("undecodable", f"the message does not fit its type: {error}")
         _running.is_handler = True
         try:
-            actor, members = self._load(state or self.initial)
+            unknown = UnknownMembers()
+            actor, members = self._load(state or self.initial, unknown)
             actor.__dict__["_context"] = context
             if restart is not None:
                 actor.on_restart(restart)
             reply = to_json(_format.plain(method(actor, message) if method else actor.on_message(name, body)))
             reply.encode()  # A lone surrogate must fail this attempt, not the shard.
-            return Outcome("ok", reply, self._store(actor, members))
+            return Outcome("ok", reply, self._store(actor, members, unknown))
         except RejectedError as error:
             return Outcome("rejected", str(error))
         except BaseException as error:  # SystemExit would otherwise end the worker thread silently.

@@ -17,6 +17,7 @@ from uuid import UUID
 
 from .._encoding import require_aware, to_json
 from ..errors import RequestError, UnavailableError, UsageError
+from . import _unknown
 
 KEY_BYTES_MAX = 1024
 STATE_BYTES_MAX = 1 << 20
@@ -308,8 +309,11 @@ def _record_converter(kind: type, to_plain: bool) -> Convert:
 
     def decode(value: Any) -> Any:
         try:
-            return kind(**convert_members(fields(), expect(value, dict)))
+            record = kind(**convert_members(fields(), expect(value, dict)))
         except TypeError as error:
             raise ValueError(re.sub(r"\.__init__\(\) missing .* arguments?:", " needs", str(error))) from None
+        if not value.keys() <= fields().keys():
+            _unknown.report(record, {name: each for name, each in value.items() if name not in fields()})
+        return record
 
     return encode if to_plain else decode
