@@ -294,6 +294,7 @@ def test_unknown_members_stay_with_their_object_at_every_depth(state, path, chan
     ],
 )
 def test_an_object_that_may_have_been_copied_without_its_unknown_members_fails_the_attempt(change):
-    assert run_machine({"parts": [{"id": 1, "tag": {"colour": "red"}}], "colour": "red"}, change).state.count("red") == 2
+    outcome = run_machine({"parts": [{"id": 1, "tag": {"colour": "red"}}], "colour": "red"}, change)
+    assert outcome.state.count("red") == 2
     outcome = run_machine({"parts": [{"id": 1, "colour": "red"}]}, change)
     assert "a Part with the unknown member 'colour' was removed" in outcome.text

@@ -72,7 +72,7 @@ def temporal_columns():
 
 SCALAR_COLUMNS = [
     *(same(pa.type_for_alias(kind), integers(kind)) for kind in INTEGER_TYPES),
-    *(same(pa.decimal128(*shape), decimals(*shape)) for shape in [(4, 4), (9, 2), (18, 0), (38, 0), (38, 18), (38, 38)]),
+    *(same(pa.decimal128(*each), decimals(*each)) for each in [(4, 4), (9, 2), (18, 0), (38, 0), (38, 18), (38, 38)]),
     *((kind(9, 2), pa.decimal128(9, 2), decimals(9, 2)) for kind in (pa.decimal32, pa.decimal64, pa.decimal256)),
     *((kind, pa.string(), ANY_TEXT) for kind in (pa.string(), pa.large_string(), pa.string_view())),
     *((kind, pa.binary(), st.binary(max_size=20)) for kind in (pa.binary(), pa.large_binary(), pa.binary_view())),
@@ -242,7 +242,16 @@ def shelf(client):
     return name
 
 
-SOURCES = st.sampled_from([list, lambda rows: pd.DataFrame(rows, dtype=object)])
+def with_arrays(rows):
+    """pandas has such cells after reading Parquet."""
+
+    def cell(value):
+        return np.array(value, dtype=object) if isinstance(value, list) else value
+
+    return pd.DataFrame([{name: cell(value) for name, value in row.items()} for row in rows], dtype=object)
+
+
+SOURCES = st.sampled_from([list, lambda rows: pd.DataFrame(rows, dtype=object), with_arrays])
 ROOTS = st.none() | DOCUMENTS | st.lists(DOCUMENTS, max_size=2) | st.booleans() | st.integers() | st.just(0.5)
 
 
@@ -268,6 +277,13 @@ def test_documents_create_a_json_column(client, docs, source):
     client.write(name, source(rows[:1]))
     client.write(name, source(rows[1:]))
     assert comparable(client.query_sql(f"SELECT * FROM {name} ORDER BY id").rows()) == comparable(rows)
+
+
+@generated(15, root=ROOTS | st.lists(st.integers(0, 9), max_size=1))
+def test_a_parameter_is_stored_in_a_json_column_as_given(client, shelf, root):
+    statement = f"INSERT INTO {shelf} (batch, id, b, j) VALUES (%(batch)s, 0, %(root)s, %(root)s) RETURNING b, j"
+    (row,) = client.execute(statement, {"batch": new_name(), "root": root})
+    assert comparable(row) == comparable({"b": root, "j": root})
 
 
 @pytest.mark.parametrize("value", [{1: 2}, {"a": math.nan}, {"a": b""}, {"a": {1}}, {"a": [timedelta(1)]}], ids=str)
@@ -334,13 +350,20 @@ def test_a_numpy_vector_is_stored_and_searched(client, name, vector, kind):
         assert [(np.float32(row["v"]).tolist(), row["distance"]) for row in rows] == [(vector.tolist(), 0)] * 2
 
 
-def test_pandas_values_are_parameters_unless_they_would_be_truncated(client):
-    values = [pd.NA, pd.NaT, pd.Timestamp(1000), pd.Series([1, 2]), np.datetime64(1000, "ns"), np.timedelta64(1, "s")]
-    (row,) = client.query_sql("SELECT %s a, %s b, %s c, %s d, %s e, %s f", values)
-    assert list(row.values()) == [None, None, values[2], [1, 2], values[2], timedelta(seconds=1)]
-    for value in pd.Timestamp(1), pd.Timedelta(1), np.datetime64(1, "ns"), np.array([1], "m8[ns]"):
-        with pytest.raises(dlog.UsageError, match="nanoseconds"):
+def test_pandas_values_and_numpy_times_are_parameters_unless_they_would_change(client):
+    series, moment = pd.Series([2**60 + 1, None], dtype="Int64"), pd.Timestamp(1000)
+    values = [pd.NA, pd.NaT, moment, series, np.datetime64(1000, "ns"), np.timedelta64(1, "s"), []]
+    (row,) = client.query_sql("SELECT %s a, %s b, %s c, %s d, %s e, %s f, 1 = ANY(%s) g", values)
+    assert list(row.values()) == [None, None, moment, [2**60 + 1, None], moment, timedelta(seconds=1), False]
+    for value in pd.Timestamp(1), pd.Timedelta(1), np.array([1], "m8[ns]"), np.datetime64("20000-01-01"):
+        with pytest.raises(dlog.UsageError, match="pass it as text"):
             client.execute("SELECT %s", [value])
+
+
+def test_execute_and_query_sql_give_the_same_dataframe(client):
+    columns = f"'{uuid.uuid4()}'::UUID u, DATE '2026-01-01' d, 0.5::REAL r, INTERVAL '1 day' i, to_timestamp(1) t"
+    for query in f"SELECT {columns}", f"SELECT {columns} WHERE false":
+        assert_frame_equal(client.execute(query).to_polars(), client.query_sql(query).to_polars())
 
 
 # Arithmetic

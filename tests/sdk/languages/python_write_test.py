@@ -67,6 +67,7 @@ UNWRITABLE = {
     "reserved": [{"_Key": 1}],
     "mixes date and datetime": [{"v": MOMENT.date()}, {"v": datetime(2026, 1, 1, 12)}],
     "mixes datetime and datetime with": [{"v": [MOMENT, datetime(2026, 1, 1)]}],
+    "container other than a list": [{"v": {1: {"a": 1}, 2: {"b": 2}}.values()}],
     "mixes documents and str": [{"v": {}}, {"v": "1"}],
     "declare the column as a STRUCT": [{"v": {"t": MOMENT}}],
     "convert column 'span'": [{"span": timedelta(365 * 300)}],

@@ -5,6 +5,7 @@ import math
 import sys
 from collections.abc import Mapping
 from decimal import Decimal
+from typing import Any, TypeGuard
 
 from psycopg.types.json import Json, Jsonb
 
@@ -13,8 +14,16 @@ from .errors import UsageError
 _quote = json.JSONEncoder(ensure_ascii=False).encode
 
 
+def is_array(value: object, kinds: str) -> TypeGuard[Any]:
+    """Tests for a NumPy array whose dtype has one of these kinds."""
+    numpy = sys.modules.get("numpy")
+    return numpy is not None and isinstance(value, numpy.ndarray) and value.dtype.kind in kinds
+
+
 def has_document(value: object) -> bool:
     """A dictionary is a document, and so is a list that contains one."""
+    if is_array(value, "O"):  # pandas holds Arrow's lists in this form.
+        value = value.tolist()
     if isinstance(value, list | tuple):
         # Types are compared first, because most lists are long vectors of numbers.
         return not set(map(type, value)) <= {int, float, str} and any(map(has_document, value))
@@ -48,7 +57,7 @@ def _text(value: object) -> str:
         case Json() | Jsonb():
             return _text(value.obj)
     numpy = sys.modules.get("numpy")
-    if numpy and isinstance(value, numpy.ndarray | numpy.generic) and value.dtype.char in "?bBhHiIlLqQefdU":
+    if numpy and isinstance(value, numpy.ndarray | numpy.generic) and value.dtype.char in "?bBhHiIlLqQefdUO":
         return _text(value.tolist())
     raise UsageError(f"JSON has no value for {value!r:.60}; convert it, or declare the column as a STRUCT")
 

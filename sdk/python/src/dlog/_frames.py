@@ -15,7 +15,7 @@ from uuid import UUID
 import pyarrow as pa
 
 from ._columns import is_list
-from ._documents import document_text, has_document
+from ._documents import document_text, has_document, is_array
 from ._result import Result
 from .errors import UsageError
 
@@ -101,6 +101,7 @@ def _documents(name: str, values: list[Any]) -> pa.Array:
 
 def _nested(name: str, values: list[Any], kind: pa.DataType) -> pa.Array:
     """Converts values that contain dictionaries. These are documents, except where `kind` has a struct or a map."""
+    values = [value.tolist() if is_array(value, "O") else value for value in values]
     present = [value for value in values if value is not None]
     kinds, mask = set(map(_kind, present)), pa.array([value is None for value in values])
     if kinds == {"dict"} and pa.types.is_struct(kind):
@@ -126,7 +127,10 @@ def _array(name: str, values: list[Any], kind: pa.DataType | None) -> pa.Array:
     if has_document(values):
         return _nested(name, values, pa.null() if kind is None else kind)
     _check_objects(name, values)
-    return pa.array(values)
+    array = pa.array(values)
+    if "struct<" in str(array.type):
+        raise UsageError(f"column {name!r} has dictionaries in a container other than a list; convert it to a list")
+    return array
 
 
 def _is_uniform(values: list[Any]) -> bool:

@@ -6,6 +6,7 @@ import html
 import json
 from collections.abc import Generator, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
+from uuid import UUID
 
 import psycopg
 import pyarrow as pa
@@ -28,17 +29,26 @@ _PREVIEW_ROWS = 10
 _PREVIEW_WIDTH = 60
 _TYPES_BY_OID = {
     16: pa.bool_(),
+    17: pa.binary(),
     20: pa.int64(),
     21: pa.int16(),
     23: pa.int32(),
     25: pa.string(),
+    700: pa.float32(),
     701: pa.float64(),
     1043: pa.string(),
+    1082: pa.date32(),
+    1083: pa.time64("us"),
+    1114: pa.timestamp("us"),
+    1184: pa.timestamp("us", "UTC"),
+    1186: pa.duration("us"),
+    2950: pa.string(),
 }
 
 
 def _to_array(values: list[Any], oid: int) -> pa.Array:
     """A JSON column gets a native type if its values are scalars of one type, and is JSON text otherwise."""
+    values = [str(value) if isinstance(value, UUID) else value for value in values]
     kinds = {type(value) for value in values if value is not None}
     if oid not in JSON_OIDS or kinds <= {int, float} or kinds in ({str}, {bool}):
         with contextlib.suppress(pa.ArrowException, OverflowError):

@@ -333,7 +333,9 @@ class Session(Poolable):
         self._note_settings(query)
         cursor = psycopg.ClientCursor(self.connection)
         cursor.adapters.register_dumper(float, _TypedFloatDumper)
-        return cursor.mogrify(single_query(_without_nul(query), parameters is not None), adapt(parameters))
+        return cursor.mogrify(
+            single_query(_without_nul(query), parameters is not None), adapt(parameters, as_literals=True)
+        )
 
     def execute(self, statement: str, parameters: Parameters = None) -> Result:
         autocommit = self.status == TransactionStatus.IDLE
