@@ -52,6 +52,11 @@ def pytest_collection():
         gc.enable()
 
 
+def pytest_unconfigure():
+    """DuckDB's module aborts the process at exit unless the collector has freed it."""
+    gc.unfreeze()
+
+
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config, items):
     ranks = {config.rootpath / name: rank for rank, name in enumerate(LONGEST_FILES)}
