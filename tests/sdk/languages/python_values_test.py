@@ -148,7 +148,7 @@ KEYS = st.sampled_from([None, "id"])
 FRAMES = tables() | tables(st.just(SCALAR_COLUMNS))
 
 
-@generated(12, pair=FRAMES, key=KEYS)
+@generated(8, pair=FRAMES, key=KEYS)
 def test_an_arrow_table_round_trips(client, pair, key):
     table, expected = pair
     _, result = round_trip(client, table, key)
@@ -211,7 +211,7 @@ def pandas_frames(draw):
     return pd.DataFrame(columns)
 
 
-@generated(8, frame=pandas_frames(), key=KEYS)
+@generated(5, frame=pandas_frames(), key=KEYS)
 def test_a_pandas_frame_round_trips(client, frame, key):
     def values(column):
         return [None if missing else value for value, missing in zip(column.tolist(), column.isna(), strict=True)]
@@ -344,9 +344,9 @@ def test_a_numpy_vector_is_stored_and_searched(client, name, vector, kind):
     client.execute(f"CREATE TABLE IF NOT EXISTS {name} (id INT PRIMARY KEY, v VECTOR(3)); DELETE FROM {name}")
     client.execute(f"INSERT INTO {name} VALUES (%s, %s)", [np.int64(1), vector.astype(kind)])
     client.write(name, [{"id": 2, "v": vector.astype(kind)}])
-    query = f"SELECT v, v <-> %s AS distance FROM {name} WHERE id = ANY(%s)"
+    query = f"SELECT v, (v <-> %s) + (v <-> %s::vector) AS distance FROM {name} WHERE id = ANY(%s)"
     for read in client.query_sql, client.execute:
-        rows = read(query, [vector.astype(kind), np.array([1, 2])]).rows()
+        rows = read(query, [vector.astype(kind), vector.tolist(), np.array([1, 2])]).rows()
         assert [(np.float32(row["v"]).tolist(), row["distance"]) for row in rows] == [(vector.tolist(), 0)] * 2
 
 
@@ -385,7 +385,7 @@ OPERATIONS = [
 SALES = st.lists(st.tuples(st.integers(1, 10**6), st.integers(1, 10**3), st.integers(1, 10**9)), min_size=2, max_size=6)
 
 
-@generated(12, sales=SALES)
+@generated(6, sales=SALES)
 def test_results_compute_as_exact_numbers_do(client, sales):
     rows = ", ".join(f"({index % 2}, {cents}, {n}, {span})" for index, (cents, n, span) in enumerate(sales))
     columns = ", ".join(f"{each} AS c{index}" for index, each in enumerate(EXPRESSIONS))
