@@ -32,7 +32,6 @@ class Alteration {
     Alteration(Database& database, Table table) : database_(database), table_(std::move(table)) {}
 
     Done run(std::span<const parser::Action> actions) {
-        const bool had_columns = !table_.fields.empty();
         for (const parser::Action& action : actions) {
             // pg_dump writes ALTER TABLE for the owner of a materialized view too.
             if (!std::holds_alternative<parser::SetOwner>(action)) {
@@ -47,9 +46,6 @@ class Alteration {
         for (const parser::Action& action : actions)
             if (const auto* const change = std::get_if<parser::SetType>(&action))
                 DLOG_TRY(check_key_types(database_, table_, change->column));
-        // A topic without columns shows the fields of its records instead.
-        if (had_columns && table_.fields.empty() && !table_.topic->is_stream())
-            return reject("a table must have at least one column", "Add the new column first.");
         return {};
     }
 

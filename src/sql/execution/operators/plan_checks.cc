@@ -13,6 +13,7 @@
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
 #include "duck/types/type_names.h"
+#include "tables/table.h"
 #include "translate/postgres_sql.h"
 
 namespace dlog::duck {
@@ -106,11 +107,23 @@ void check_recursive_types(const duckdb::LogicalRecursiveCTE& with) {
     }
 }
 
+/// Without columns, a table would show those of a topic without a schema.
+void check_columns_remain(const duckdb::LogicalGet& scan) {
+    const auto* const table = dynamic_cast<const LogTable*>(scan.GetTable().get());
+    if (table == nullptr || !table->topic()->fields.empty() || table->topic()->dropped.empty())
+        return;
+    if (std::ranges::any_of(scan.GetColumnIds(),
+                            [](const auto& column) { return !column.IsVirtualColumn(); }))
+        reject("all columns of table \"" + table->name + "\" have been dropped",
+               "Add a column, or read the records as _key and _value.");
+}
+
 void check_operator_rules(const duckdb::LogicalOperator& plan) {
     if (plan.type == Operator::LOGICAL_DISTINCT)
         check_distinct_order(plan.Cast<duckdb::LogicalDistinct>());
     if (plan.type == Operator::LOGICAL_RECURSIVE_CTE)
         check_recursive_types(plan.Cast<duckdb::LogicalRecursiveCTE>());
+    if (plan.type == Operator::LOGICAL_GET) check_columns_remain(plan.Cast<duckdb::LogicalGet>());
     if (plan.type == Operator::LOGICAL_COMPARISON_JOIN)
         for (const auto& condition : plan.Cast<duckdb::LogicalComparisonJoin>().conditions) {
             check_compared_value(*condition.left);

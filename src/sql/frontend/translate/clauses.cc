@@ -40,7 +40,7 @@ bool is_star_output(const ExpressionTree& output) {
 }
 
 template <class Modifier>
-Modifier* find_modifier(duckdb::QueryNode& query, ResultModifierType type) {
+Modifier* modifier_of_type(duckdb::QueryNode& query, ResultModifierType type) {
     for (const auto& modifier : query.modifiers)
         if (modifier->type == type) return static_cast<Modifier*>(modifier.get());
     return nullptr;
@@ -53,7 +53,8 @@ Modifier* find_modifier(duckdb::QueryNode& query, ResultModifierType type) {
 }
 
 /// Returns the output that a key of ORDER BY names by its position or alias, or else the key.
-const ParsedExpression& sorted_value(const ParsedExpression& key, const ExpressionTrees& outputs) {
+const ParsedExpression& value_of_sort_key(const ParsedExpression& key,
+                                          const ExpressionTrees& outputs) {
     for (std::size_t i = 0; i < outputs.size(); ++i) {
         if (is_constant(key) && is_star_output(outputs[i])) reject_ties("a position after *");
         const duckdb::ConstantExpression position(
@@ -73,7 +74,7 @@ ExpressionTree rank_in_order(duckdb::SelectNode& select, const duckdb::OrderModi
         if (has_part(*output, is_set)) reject_ties("a set-returning function");
     ExpressionTree rank = expression_of("rank() OVER ()");
     for (const duckdb::OrderByNode& key : order.orders) {
-        const ParsedExpression& value = sorted_value(*key.expression, select.select_list);
+        const ParsedExpression& value = value_of_sort_key(*key.expression, select.select_list);
         if (value.HasSubquery() || value.IsWindow() || has_part(value, names_volatile_function))
             reject_ties("a subquery, a window function or a volatile call in ORDER BY");
         rank->Cast<duckdb::WindowExpression>().orders.emplace_back(key.type, key.null_order,
@@ -89,7 +90,8 @@ ExpressionTree rank_in_order(duckdb::SelectNode& select, const duckdb::OrderModi
 void break_ties(duckdb::QueryNode& query, std::size_t output_count) {
     auto& modifiers = query.modifiers;
     if (modifiers.empty()) return;
-    auto* order = find_modifier<duckdb::OrderModifier>(query, ResultModifierType::ORDER_MODIFIER);
+    auto* order =
+        modifier_of_type<duckdb::OrderModifier>(query, ResultModifierType::ORDER_MODIFIER);
     if (order == nullptr) {
         if (modifiers[0]->type == ResultModifierType::DISTINCT_MODIFIER) return;
         modifiers.insert(modifiers.begin(), duckdb::make_uniq<duckdb::OrderModifier>());
@@ -164,11 +166,11 @@ void check_hypothetical_row(const duckdb::FunctionExpression& call) {
 
 void translate_ties(duckdb::QueryNode& query) {
     auto* const limit =
-        find_modifier<duckdb::LimitModifier>(query, ResultModifierType::LIMIT_MODIFIER);
+        modifier_of_type<duckdb::LimitModifier>(query, ResultModifierType::LIMIT_MODIFIER);
     if (limit == nullptr || !limit->limit || called_name(*limit->limit) != parser::kTiesPlaceholder)
         return;
     const auto* const order =
-        find_modifier<duckdb::OrderModifier>(query, ResultModifierType::ORDER_MODIFIER);
+        modifier_of_type<duckdb::OrderModifier>(query, ResultModifierType::ORDER_MODIFIER);
     if (order == nullptr)
         raise(sqlstate::kSyntaxError, "WITH TIES cannot be specified without ORDER BY clause");
     const ExpressionTree count =
