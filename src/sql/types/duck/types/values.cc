@@ -6,6 +6,7 @@
 
 #include <duckdb/common/type_visitor.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
+#include <duckdb/planner/expression_binder.hpp>
 
 #include "base/ascii.h"
 #include "base/parse_number.h"
@@ -290,7 +291,11 @@ duckdb::vector<LogicalType> types_for_postgres(duckdb::vector<LogicalType> types
     for_each_expression(*plan, [&](const BoundPtr& part) {
         if (part->GetExpressionClass() != duckdb::ExpressionClass::BOUND_FUNCTION) return;
         const std::string& name = part->Cast<duckdb::BoundFunctionExpression>().function.name;
-        if (whole_row_columns(*part) != nullptr) rows.push_back(part->return_type);
+        if (whole_row_columns(*part) != nullptr) {
+            rows.push_back(part->return_type);
+            // A result has integers in the place of untyped NULLs.
+            rows.push_back(duckdb::ExpressionBinder::ExchangeNullType(part->return_type));
+        }
         if (name.starts_with(builtin_name("json")) && name.contains("_each"))
             rows.push_back(element_type_of(part->return_type));
     });

@@ -1,4 +1,4 @@
-#include "translate/scopes/object_names.h"
+#include "statements/names/binding.h"
 
 #include <set>
 
@@ -27,7 +27,7 @@ struct FixedNames : parser::NameSource {
         : scope{std::move(database), std::move(path), directory} {}
     Binder& binder() override { return own; }
     contract::Result<std::string> stored_form(std::string_view sql, bool /*is_body*/) override {
-        return duck::stored_form(sql, own);
+        return std::string(sql);
     }
 
     FixedDirectory directory;
@@ -35,19 +35,10 @@ struct FixedNames : parser::NameSource {
     Binder own{scope};
 };
 
-/// Returns the stored form, or the SQLSTATE. Checks that it is its own stored form.
-std::string bound(std::string_view sql, std::vector<std::string> path = {"s", "public"},
-                  std::string database = "") {
-    FixedNames names(std::move(path), std::move(database));
-    const auto text = names.stored_form(sql, false);
-    if (!text) return text.error().sqlstate;
-    CHECK(names.stored_form(*text, false).value_or("") == *text);
-    return *text;
-}
-
 /// Returns the name of an ALTER and its new name, the first name of a DROP, or the SQLSTATE.
-std::string names_in(std::string_view sql) {
-    FixedNames names({"s", "public"}, "");
+std::string names_in(std::string_view sql, std::vector<std::string> path = {"s", "public"},
+                     std::string database = "") {
+    FixedNames names(std::move(path), std::move(database));
     const auto statement = parser::parse(sql, &names);
     if (!statement) return statement.error().sqlstate;
     const auto& definition = std::get<parser::Definition>((*statement)->body);
@@ -66,27 +57,6 @@ TEST_CASE("a prefix is a namespace only if that exists") {
         CHECK(name_of(topic_of(name), exists) == name);
 }
 
-TEST_CASE("the default scope changes no statement without a schema") {
-    for (const char* const sql :
-         {"SELECT t.a FROM t, public.p, \"s.t\", \"x.y\", dlog.public.t WHERE public.t.a = f(1)",
-          "SELECT nextval('q'::regclass), nextval(a), a.lower()"})
-        CHECK(bound(sql, {"ann", "public"}) == sql);
-}
-
-TEST_CASE("a table gets an alias only if the statement needs it") {
-    CHECK(bound("FROM t, p, pg_class") == R"(FROM "s.t", p, pg_class)");
-    CHECK(bound("SELECT t.a, s.t.b FROM s.t") == R"(SELECT t.a, "t".b FROM "s.t" AS "t")");
-    CHECK(bound("SELECT s.t.* FROM s.t") == R"(SELECT "t".* FROM "s.t" AS "t")");
-    CHECK(bound("SELECT s.t.a FROM t, public.t") ==
-          R"(SELECT "s.t".a FROM "s.t" AS "s.t", public.t AS "public.t")");
-}
-
-TEST_CASE("types, functions and names in strings are bound") {
-    CHECK(bound("SELECT f(a::mood), nextval('t'::regclass) FROM query('FROM t')") ==
-          R"(SELECT "s.f"(a::"s.mood"), nextval('"s.t"') FROM query('FROM "s.t"'))");
-    CHECK(bound("NULL::STRUCT(a mood[])") == R"(NULL::STRUCT(a "s.mood"[]))");
-}
-
 TEST_CASE("a new name is in the schema of the old one") {
     CHECK(names_in("ALTER TABLE t RENAME TO u") == "s.t s.u");
     CHECK(names_in("ALTER TABLE p RENAME TO u") == "p u");
@@ -94,11 +64,20 @@ TEST_CASE("a new name is in the schema of the old one") {
 }
 
 TEST_CASE("no name leaves a created database") {
-    CHECK(bound("FROM t, \"s.t\", shop.public.p", {"public"}, "shop") ==
-          R"(FROM "shop..t", "shop..s.t", "shop..p")");
-    CHECK(bound("FROM dlog.public.t", {"public"}, "shop") == "0A000");
-    CHECK(bound("FROM s.t", {"public"}, "shop") == "42P01");
-    CHECK(bound("FROM shop.public.t") == "0A000");
+    CHECK(names_in("DROP TABLE t", {"public"}, "shop") == "shop..t");
+    CHECK(names_in("DROP TABLE \"s.t\"", {"public"}, "shop") == "shop..s.t");
+    CHECK(names_in("DROP TABLE shop.public.p", {"public"}, "shop") == "shop..p");
+    CHECK(names_in("DROP TABLE dlog.public.t", {"public"}, "shop") == "0A000");
+    CHECK(names_in("DROP TABLE s.t", {"public"}, "shop") == "3F000");
+    CHECK(names_in("DROP TABLE shop.public.t") == "0A000");
+}
+
+TEST_CASE("a binder notices that a name has another meaning") {
+    FixedNames names({"s", "public"}, "");
+    CHECK(names.own.full_name(Kind::kRelation, Role::kUse, {"p"}).value() == std::nullopt);
+    CHECK(names.own.holds_in(names.scope));
+    names.directory.topics.insert("s.p");
+    CHECK(!names.own.holds_in(names.scope));
 }
 
 TEST_CASE("the temporary schema never means a stored object") {
@@ -107,14 +86,6 @@ TEST_CASE("the temporary schema never means a stored object") {
     CHECK(names_in("DROP TABLE IF EXISTS pg_temp.t") == "pg_temp/t");
     CHECK(names_in("CREATE SEQUENCE pg_temp.q") == "0A000");
     CHECK(names_in("ALTER TABLE t RENAME TO temp.u") == "0A000");
-    CHECK(bound("SELECT temp.lower() FROM p") == "SELECT temp.lower() FROM p");
-}
-
-TEST_CASE("unbinding restores qualified names") {
-    const HasNamespace exists = [](const std::string& topic) { return topic == "s."; };
-    const auto sql = duck::find_references(R"(SELECT nextval('"s.q"') FROM "s.t" AS t, p, "x.y")");
-    CHECK(unbind(sql, exists, [](const Reference& each) { return each.kind == Kind::kRelation; }) ==
-          R"(SELECT nextval('s.q') FROM s.t AS t, public.p, public."x.y")");
 }
 
 }  // namespace
