@@ -39,7 +39,7 @@ def test_a_script_agrees_with_postgresql(servers, title):
     "UPDATE refused SET id = highest() + 1",
     "INSERT INTO refused SELECT highest() FROM generate_series(1, 2)",
     "DELETE FROM refused WHERE id <= highest()",
-    "ALTER TABLE refused DROP id",
+    "ALTER TABLE refused DROP id; TABLE refused",
     "SELECT box '(0,0),(1,1)' = box '(1,1),(2,2)'",
     "SELECT '[1.0,2]'::numrange IN (SELECT '[1,2]'::numrange FROM refused)",
     "SELECT * FROM information_schema.view_column_usage",

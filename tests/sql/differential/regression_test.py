@@ -1,4 +1,5 @@
-"""PostgreSQL's regression suite, on DLog and on PostgreSQL. No statement's outcome may become worse than its record.
+"""PostgreSQL's regression suite, on DLog and on PostgreSQL. No statement's outcome may become worse than its record,
+and each different result must have been reviewed.
 
 PostgreSQL has two databases. The reference runs every statement, and the shadow only those that DLog runs too. If they
 disagree on a statement, it is a cascade of an earlier gap, and is not counted.
@@ -13,6 +14,7 @@ import re
 
 import pytest
 from answers import QUERY_CANCELED, Answer, Outcome, Server, Statement, empty_database, follow, outcome_of
+from regression_reviewed import is_reviewed
 from regression_suite import FILES, SUITE, FileRecord, read_file, read_record, write_record
 
 pytestmark = [pytest.mark.full,
@@ -90,7 +92,12 @@ def test_no_outcome_is_worse_than_its_record(servers, totals, name):
                   f"  PostgreSQL: {wanted.summary(found)}\n  DLog:       {found.summary(wanted)}")  # fmt: skip
         if outcome and outcome.is_wrong:
             print(report)
-        if before.text_hash == text_hash and is_worse(outcome, before.outcomes.get(place, Outcome.AGREES)):
+        is_wrong_value = outcome == Outcome.DIFFERENT and not is_reviewed(name, place, statement.sql)
+        if before.text_hash == text_hash:
+            is_failure = is_wrong_value or is_worse(outcome, before.outcomes.get(place, Outcome.AGREES))
+        else:
+            is_failure = is_wrong_value and UPDATES
+        if is_failure:
             worse.append(report)
     if worse:
         pytest.fail("\n".join(worse), pytrace=False)
