@@ -244,6 +244,26 @@ bool cast_interval_to_time(Vector& source, Vector& result, idx_t count,
     return true;
 }
 
+/// DuckDB's cast rounds a tiny number to zero.
+bool cast_double_to_real(Vector& source, Vector& result, idx_t count,
+                         duckdb::CastParameters& parameters) {
+    bool all_fit = true;
+    duckdb::UnaryExecutor::ExecuteWithNulls<double, float>(
+        source, result, count, [&](double given, duckdb::ValidityMask& valid, idx_t row) {
+            const auto real = static_cast<float>(given);
+            if (std::isinf(real) == std::isinf(given) && (real != 0 || given == 0)) return real;
+            const char* const problem =
+                real == 0 ? "value out of range: underflow" : "value out of range: overflow";
+            if (parameters.error_message == nullptr)
+                raise(sqlstate::kNumericValueOutOfRange, problem);
+            *parameters.error_message = problem;
+            valid.SetInvalid(row);
+            all_fit = false;
+            return real;
+        });
+    return all_fit;
+}
+
 struct SessionCast {
     LogicalTypeId target;
     duckdb::cast_function_t run;
@@ -266,6 +286,7 @@ constexpr SessionCast kSessionCasts[] = {
     {LogicalTypeId::TIME, cast_to_local_time, LogicalTypeId::TIMESTAMP_TZ},
     {LogicalTypeId::INTERVAL, cast_time_to_interval, LogicalTypeId::TIME},
     {LogicalTypeId::TIME, cast_interval_to_time, LogicalTypeId::INTERVAL},
+    {LogicalTypeId::FLOAT, cast_double_to_real, LogicalTypeId::DOUBLE},
 };
 
 duckdb::cast_function_t find_session_cast(LogicalTypeId source, LogicalTypeId target) {
