@@ -31,10 +31,12 @@ bool validates_alike(const schema::Descriptor& one, const schema::Descriptor& ot
 }
 
 /// In a table with a `key.format`, an embedded schema with a null payload deletes the row too.
-bool may_be_change_event(const node::TopicView& topic, const record::Record& decoded) {
-    return topic.cdc != nullptr &&
-           (topic.cdc->has_events ||
-            as_text(decoded.value.value_or(ByteView())).starts_with(R"({"schema":{)"));
+bool may_be_change_event(const node::TopicView& topic, const record::Record& stored,
+                         const record::Record& decoded) {
+    if (topic.cdc == nullptr) return false;
+    return topic.cdc->has_events ||
+           (stored.value &&
+            (!decoded.value || as_text(*stored.value).starts_with(R"({"schema":{)")));
 }
 
 /// The worst case, because the cleaner and each reader repeat the work.
@@ -101,7 +103,7 @@ void RecordChecks::seen(std::int32_t index, const record::Record& record) {
     const auto checked =
         decoder_ ? decoder_->check(record) : subjects::BatchDecoder::Checked{record};
     const record::Record& decoded = checked.decoded;
-    if (capability_ != nullptr && may_be_change_event(topic_, decoded)) {
+    if (capability_ != nullptr && may_be_change_event(topic_, record, decoded)) {
         denial_ =
             "A capability that is limited to keys cannot write change events or rows with an "
             "embedded schema, which can delete rows.";
