@@ -190,7 +190,7 @@ def test_a_key_is_the_text_that_sql_writes_and_no_other(node):
 # The leader knows the usual spellings of these types. SQL reads some more.
 RICH = {
     "TIME": '"10:11:12.5"', "TIMETZ": '"10:11:12+02"', "INTERVAL": '"1 year -2 days 04:05:06"', "BYTEA": r'"a\\xFF"',
-    "HUGEINT": "123456789012345678901234567890", "BIT(3)": '"101"', "VARCHAR(3)": '"abc"', "CHAR(2)": '"a "',
+    "HUGEINT": str(2**127 - 1), "BIT(3)": '"101"', "VARCHAR(3)": '"abc"', "CHAR(2)": '"a "',
     "JSONB": '{"a":1e3}', "VECTOR(2)": "[1,2.5]", "INT[]": "[1,null]", "JSONB[]": '["{}"]', "DATE[]": '["2024-01-05"]',
     "STRUCT(b INT, a TEXT)": '{"a":"x","b":1}', "MAP(INT, TEXT)": '{"1":"a"}', "NUMERIC(6,2)[]": "[1.25]",
 }  # fmt: skip
@@ -198,6 +198,7 @@ RICH = {
 
 def test_a_table_accepts_the_usual_spelling_of_each_type_and_nothing_that_sql_cannot_read(node):
     odd = re.findall(r'"[^"]*"|\S+', ODD) + texts(100) + list(RICH.values()) + ['{"1":"a","01":"b"}', '["1e999999"]']
+    odd += [str(2**127), str(-(2**127)), str(-(2**127) - 1)]
     odd += [f"[{value}]" for value in odd] + [f'{{"b":{value}}}' for value in odd]
     producer = confluent_kafka.Producer(
         {"bootstrap.servers": node.bootstrap, "linger.ms": 0, "batch.num.messages": 1, "enable.idempotence": False}

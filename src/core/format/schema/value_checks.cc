@@ -104,9 +104,13 @@ bool fits_number(std::string_view number, const ColumnType& type, bool is_nested
 }
 
 bool is_huge_integer(std::string_view text) {
-    constexpr std::size_t kDigitsMax = 38;
-    if (text.starts_with('-')) text.remove_prefix(1);
-    return !text.empty() && text.size() <= kDigitsMax && std::ranges::all_of(text, is_digit);
+    constexpr std::string_view kMagnitudeOfLeast = "170141183460469231731687303715884105728";
+    const bool is_negative = text.starts_with('-');
+    text.remove_prefix(is_negative ? 1 : 0);
+    const auto order =
+        std::pair(text.size(), text) <=> std::pair(kMagnitudeOfLeast.size(), kMagnitudeOfLeast);
+    return !text.empty() && std::ranges::all_of(text, is_digit) &&
+           (order < 0 || (order == 0 && is_negative));
 }
 
 bool is_blob(std::string_view text) {
