@@ -273,6 +273,8 @@ std::string Select::body(const std::vector<std::string>& columns) const {
             const std::string all = joined(source.branches, " UNION ALL ", [](const Select& one) {
                 return "(" + one.body(one.columns_) + ")";
             });
+            // The query of a flat_map may refer to the sources before it.
+            if (&source != sources_.data()) text += "LATERAL ";
             text += source.branches.size() > 1 ? "(" + all + ")" : all;
             text += " AS " + source.mark + "(" + joined(source.names) + ")";
         }

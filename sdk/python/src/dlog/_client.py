@@ -400,6 +400,14 @@ class Client(Resource):
 
     def _look_up(self, query: str, *parameters: object) -> list[Any]:
         with self._readers.borrow() as session:
+            try:
+                return session.look_up(query, *parameters)
+            except errors.UnavailableError:
+                if not session.connection.broken:
+                    raise
+        # A pooled connection looks usable for a moment after its node has died.
+        self._readers.clear()
+        with self._readers.borrow() as session:
             return session.look_up(query, *parameters)
 
     @contextlib.contextmanager
