@@ -134,7 +134,8 @@ install_frameworks() { # ml-requirements.txt into .cache/ml
 }
 
 fetch_model() { # ENVIRONMENT MODEL FILE...: into .cache/models. After a failure, the next set-up tries again.
-    step "fetching a pretrained model" env HF_HUB_DISABLE_TELEMETRY=1 \
+    # The client's HTTP library fails with a timeout of more than 24 days, which some mirrors recommend.
+    step "fetching a pretrained model" env HF_HUB_DISABLE_TELEMETRY=1 HF_HUB_ETAG_TIMEOUT=600 \
         "$root/$1/bin/hf" download --quiet --cache-dir "$root/.cache/models" "${@:2}" && return 0
     echo "setup: cannot fetch $2 from Hugging Face, so its tests are skipped; the next call tries again" >&2
     stamp=incomplete

@@ -1,8 +1,6 @@
 package dlog;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static org.testng.Assert.assertEquals;
-import static org.testng.Assert.assertTrue;
 
 import java.time.Duration;
 import java.util.Map;
@@ -70,7 +68,7 @@ public final class PublisherTck extends FlowPublisherVerification<Long> {
         var subscriber = ENVIRONMENT.newManualSubscriber(
                 FlowAdapters.toPublisher(consumer.records().map(PublisherTck::number).publisher()));
         for (long number = 0; number < RECORDS; number++) {
-            assertEquals(subscriber.requestNextElement(), Long.valueOf(number));
+            if (subscriber.requestNextElement() != number) throw new AssertionError("expected element " + number);
             if (number % 500 != 0) continue;
             subscriber.expectNone();
             double received = consumer.kafka().metrics().values().stream()
@@ -79,7 +77,9 @@ public final class PublisherTck extends FlowPublisherVerification<Long> {
                     .mapToDouble(metric -> (Double) metric.metricValue()).sum();
             // The consumer holds one fetch, and requests the next. The margin also covers the protocol's own bytes.
             double ahead = received - number * RECORD_BYTES;
-            assertTrue(ahead > 0 && ahead < 6 * fetchBytes, "fetched " + ahead + " bytes ahead of the demand");
+            if (ahead <= 0 || ahead >= 6 * fetchBytes) {
+                throw new AssertionError("fetched " + ahead + " bytes ahead of the demand");
+            }
         }
         subscriber.cancel();
         ENVIRONMENT.verifyNoAsyncErrorsNoDelay();
