@@ -186,10 +186,11 @@ TEST_CASE("the busiest node ends within 1.2 times the mean under skewed, shiftin
         CHECK_MESSAGE(cluster.imbalance() < 1.2, cluster.status());
     }
     const std::int64_t revisions = cluster.revisions();
+    // Nothing moves, unless a node has ended so close to its limit of 1.1 that noise takes it over.
+    // A replica move, which takes two revisions, is then correct.
+    const std::int64_t allowed = cluster.imbalance() < 1.08 ? 0 : 2 * std::max(1, count / 25);
     cluster.nodes.world.run_for(seconds(15));
-    // Among dozens of nodes, one can end so close to its limit that noise takes it over. A replica
-    // move, which takes two revisions, is then correct.
-    CHECK_MESSAGE(cluster.revisions() - revisions <= 2 * (count / 25), cluster.status());
+    CHECK_MESSAGE(cluster.revisions() - revisions <= allowed, cluster.status());
     CHECK(cluster.imbalance() < 1.2);
     CHECK(cluster.status().contains("times the mean"));
     cluster.check_nothing_is_lost();
