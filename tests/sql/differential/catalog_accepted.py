@@ -49,9 +49,6 @@ ACCEPTED: dict[str, list[Accepted]] = {
         Accepted("like escape", "^accepts: NULL", "The escape character is not checked if the text is NULL."),
     ],
     "numbers": [
-        Accepted("", "^accepts.*-> '-?0'; .*(out of range: underflow|out of range for type (real|double))",
-                 "Floats underflow to zero, as in IEEE 754."),
-        Accepted(r"(\^|pow|power)\(float8", "^accepts.*'-Infinity'.* -> '0'; .*2201F", "Zero is the limit."),
         Accepted("avg|corr|stddev|var", "^accepts.*'1e308'.* -> ('0'|'5e.307'|NULL); .*overflow",
                  "The result is right. Only PostgreSQL's intermediate sums overflow."),
         Accepted("corr|covar|regr|var|stddev|percentile_cont|to_char", "^value.*(Infinity|NaN)'::float",

@@ -16,32 +16,44 @@ namespace {
 
 using duckdb::idx_t;
 
-/// Called for a non-finite result. Throws unless PostgreSQL also returns one for these operands.
-using OperandCheck = void (*)(double first, double last);
+/// Called for a result that is zero or not finite. Throws unless PostgreSQL returns it too. A
+/// function of one argument passes it as both operands.
+using OperandCheck = void (*)(double result, double first, double last);
 
-void check_arithmetic(double first, double last) {
-    if (std::isfinite(first) && std::isfinite(last)) raise_float_overflow();
+void check_sum(double result, double first, double last) {
+    if (result != 0 && std::isfinite(first) && std::isfinite(last)) raise_float_overflow();
 }
 
-void check_power(double base, double exponent) {
+void check_product(double result, double first, double last) {
+    if (result == 0 && first != 0 && last != 0 && std::isfinite(first) && std::isfinite(last))
+        raise(sqlstate::kNumericValueOutOfRange, "value out of range: underflow");
+    check_sum(result, first, last);
+}
+
+void check_power(double result, double base, double exponent) {
     check_power_domain(static_cast<Quad>(base), static_cast<Quad>(exponent));
-    check_arithmetic(base, exponent);
+    check_product(result, base, exponent);
 }
 
-void check_area_cosine(double number, double /*same*/) {
+void check_area_cosine(double /*result*/, double number, double /*same*/) {
     if (number < 1) raise(sqlstate::kNumericValueOutOfRange, "input is out of range");
 }
 
-/// Usually all results are finite, so a branch-free loop checks for that first.
+template <class Float>
+bool is_ordinary(Float value) {
+    return std::isfinite(value) && value != 0;
+}
+
+/// Usually all results are ordinary, so a branch-free loop checks for that first.
 template <class Float>
 void check_results(OperandCheck check, duckdb::DataChunk& input, duckdb::Vector& result) {
     const bool is_constant = result.GetVectorType() == duckdb::VectorType::CONSTANT_VECTOR;
     if (!is_constant) result.Flatten(input.size());
     const std::span<const Float> values(duckdb::FlatVector::GetData<Float>(result),
                                         is_constant ? 1 : input.size());
-    idx_t finite_count = 0;
-    for (const Float value : values) finite_count += std::isfinite(value) ? 1 : 0;
-    if (finite_count == values.size()) return;
+    idx_t ordinary_count = 0;
+    for (const Float value : values) ordinary_count += is_ordinary(value) ? 1 : 0;
+    if (ordinary_count == values.size()) return;
     const auto columns = input.ToUnifiedFormat();
     const auto operand = [&](idx_t column, idx_t row) -> double {
         const duckdb::UnifiedVectorFormat& cells = columns[column];
@@ -52,8 +64,9 @@ void check_results(OperandCheck check, duckdb::DataChunk& input, duckdb::Vector&
         return static_cast<double>(duckdb::UnifiedVectorFormat::GetData<Float>(cells)[cell]);
     };
     for (idx_t row = 0; row < values.size(); ++row)
-        if (!std::isfinite(values[row]))
-            check(operand(0, row), operand(input.ColumnCount() - 1, row));
+        if (!is_ordinary(values[row]))
+            check(static_cast<double>(values[row]), operand(0, row),
+                  operand(input.ColumnCount() - 1, row));
 }
 
 void add_result_check(duckdb::ScalarFunction& function, OperandCheck check) {
@@ -66,6 +79,15 @@ void add_result_check(duckdb::ScalarFunction& function, OperandCheck check) {
             run(input, state, result);
             (is_real ? check_results<float> : check_results<double>)(check, input, result);
         });
+}
+
+/// PostgreSQL's `exp(numeric)` rounds to zero.
+duckdb::unique_ptr<duckdb::FunctionData> bind_exponential(
+    duckdb::ClientContext& /*context*/, duckdb::ScalarFunction& function,
+    duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>& arguments) {
+    const bool is_numeric = arguments.at(0)->return_type.id() == duckdb::LogicalTypeId::DECIMAL;
+    add_result_check(function, is_numeric ? check_sum : check_product);
+    return nullptr;
 }
 
 constexpr std::array kRegressionAggregates = {
@@ -118,7 +140,7 @@ void add_regression_checks(duckdb::ClientContext& context) {
 }  // namespace
 
 void check_float_results(duckdb::ScalarFunction& function) {
-    add_result_check(function, check_arithmetic);
+    add_result_check(function, check_product);
 }
 
 void add_float_errors(duckdb::ClientContext& context) {
@@ -126,7 +148,10 @@ void add_float_errors(duckdb::ClientContext& context) {
         for (duckdb::ScalarFunction& function : functions_named(context, name).functions)
             add_result_check(function, check);
     };
-    for (const char* const name : {"+", "-", "*", "exp", "degrees"}) add(name, check_arithmetic);
+    for (const char* const name : {"+", "-"}) add(name, check_sum);
+    for (const char* const name : {"*", "degrees", "radians"}) add(name, check_product);
+    for (duckdb::ScalarFunction& function : functions_named(context, "exp").functions)
+        function.SetBindCallback(bind_exponential);
     add("pow", check_power);
     add("acosh", check_area_cosine);
     add_regression_checks(context);

@@ -1,4 +1,5 @@
-/// Raises PostgreSQL's errors for floating-point operations where IEEE 754 gives Infinity or NaN.
+/// Raises PostgreSQL's errors for floating-point operations where IEEE 754 gives Infinity, NaN or
+/// a zero by underflow.
 #pragma once
 
 #include "builtins/engine/numeric_operators.h"
@@ -6,8 +7,8 @@
 
 namespace dlog::duck {
 
-/// Makes an overload that returns REAL or DOUBLE fail on overflow or a domain error. Its arguments
-/// must have the same type as its result.
+/// Makes a division that returns REAL or DOUBLE fail on overflow or underflow. Its arguments must
+/// have the same type as its result.
 void check_float_results(duckdb::ScalarFunction& function);
 /// Adds these checks to DuckDB's operators and functions. Needs a transaction.
 void add_float_errors(duckdb::ClientContext& context);
