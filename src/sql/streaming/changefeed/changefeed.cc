@@ -161,7 +161,7 @@ class FeedRefresh {
         std::vector<std::vector<std::string>> keys(cuts_.size());
         for (const RowImage& row : changed) keys[index].push_back(row.key);
         try {
-            for (RowImage& row : session_.look_up(table_, keys, earlier))
+            for (RowImage& row : session_.look_up(table_, keys, earlier, ImageNames::kColumns))
                 rows.emplace(std::move(row.key), std::move(row.value));
         } catch (const std::exception& thrown) {
             if (sqlstate_of(thrown) == sqlstate::kSnapshotTooOld) reject_lost_changes();

@@ -28,11 +28,13 @@ class ImageWriter {
     static constexpr std::array kParts = {RowPart::kKey, RowPart::kRest, RowPart::kOffset,
                                           RowPart::kTimestamp, RowPart::kPartition};
 
-    ImageWriter(duckdb::ClientContext& context, const KeyedTable& table)
+    ImageWriter(duckdb::ClientContext& context, const KeyedTable& table, ImageNames names)
         : context_(context), places_(table.sources().size()) {
         std::iota(places_.begin(), places_.end(), 0);
-        for (const std::string& name : table.GetColumns().GetColumnNames())
-            columns_.emplace_back(name);
+        for (const std::string& name : table.GetColumns().GetColumnNames()) {
+            const contract::Field* const field = table.topic()->find_field(name);
+            columns_.emplace_back(field && names == ImageNames::kMembers ? field->member() : name);
+        }
         for (const RowPart part : kParts)
             places_.push_back(columns_.size() + static_cast<duckdb::idx_t>(part));
         const auto all = KeyedRows::types(table);
@@ -205,7 +207,7 @@ Collected LiveSession::execute(QueryTree query) {
 
 std::vector<RowImage> LiveSession::look_up(const contract::TopicPtr& topic,
                                            std::span<const std::vector<std::string>> keys,
-                                           const PinnedLog::Ranges& earlier) {
+                                           const PinnedLog::Ranges& earlier, ImageNames names) {
     check_interrupt();
     std::vector<RowImage> images;
     if (std::ranges::all_of(keys, &std::vector<std::string>::empty)) return images;
@@ -213,7 +215,7 @@ std::vector<RowImage> LiveSession::look_up(const contract::TopicPtr& topic,
     read_in_transaction(*session_, [&] {
         KeyedTable* const table = find_keyed_table(context(), "", topic->name);
         if (table == nullptr) reject('"' + topic->name + "\" cannot be read as a table");
-        ImageWriter writer(context(), *table);
+        ImageWriter writer(context(), *table, names);
         std::optional<PointInTime> at;
         if (!earlier.empty()) at = point_of(earlier);
         for (std::size_t i = 0; i < keys.size(); ++i) {
@@ -238,7 +240,7 @@ std::vector<RowImage> LiveSession::rows_of(const contract::TopicPtr& topic, std:
     read_in_transaction(*session_, [&] {
         KeyedTable* const table = find_keyed_table(context(), "", topic->name);
         if (table == nullptr) reject('"' + topic->name + "\" cannot be read as a table");
-        ImageWriter writer(context(), *table);
+        ImageWriter writer(context(), *table, ImageNames::kColumns);
         KeyedRows rows(context(), RowShape(*table, partition),
                        std::max<std::size_t>(records.size(), 1));
         for (const contract::Record& record : records) rows.add(record);

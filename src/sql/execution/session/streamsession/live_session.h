@@ -19,6 +19,9 @@
 
 namespace dlog::duck {
 
+/// What a row's JSON object calls a renamed column. Only its member can be read back as a record.
+enum class ImageNames : std::uint8_t { kMembers, kColumns };
+
 /// The rows of a result. They count towards DuckDB's memory limit and may spill to disk.
 using Collected = duckdb::unique_ptr<duckdb::ColumnDataCollection>;
 
@@ -57,9 +60,10 @@ class LiveSession {
     /// state, or the state at the `earlier` cuts.
     std::vector<RowImage> look_up(const contract::TopicPtr& topic,
                                   std::span<const std::vector<std::string>> keys,
-                                  const PinnedLog::Ranges& earlier = {});
-    /// Returns the rows that these records of a keyed topic's partition stand for, in order. There
-    /// may be at most STANDARD_VECTOR_SIZE.
+                                  const PinnedLog::Ranges& earlier = {},
+                                  ImageNames names = ImageNames::kMembers);
+    /// Returns the rows that these records of a keyed topic's partition stand for, in order and by
+    /// column names. There may be at most STANDARD_VECTOR_SIZE.
     std::vector<RowImage> rows_of(const contract::TopicPtr& topic, std::int32_t partition,
                                   std::span<const contract::Record> records);
 
