@@ -7,28 +7,24 @@
 
 #include "base/ascii.h"
 #include "base/assert.h"
-#include "base/bytes.h"
-#include "base/hex.h"
 #include "base/joined.h"
 #include "base/sql_words.h"
 #include "base/sqlstate.h"
-#include "crypto/digest/hash.h"
 #include "ddl/errors.h"
 #include "ddl/views.h"
 #include "duck/errors.h"
 #include "duck/types/json_fields.h"
-#include "serde/cdc/table_format.h"
 #include "session/group_by.h"
 #include "session/statement.h"
 #include "statements/live/progress.h"
 #include "streaming/changefeed/changefeed.h"
 #include "streaming/declared_key.h"
 #include "streaming/live_contents.h"
+#include "streaming/live_shape.h"
 #include "streaming/live_stages.h"
 #include "streaming/live_state.h"
 #include "streaming/live_subqueries.h"
 #include "tables/column_origins.h"
-#include "translate/generation/generation.h"
 
 namespace dlog::duck {
 namespace {
@@ -39,10 +35,6 @@ using Strategy = LivePlan::Strategy;
 constexpr std::int64_t kWindowMaxUs = 31 * duckdb::Interval::MICROS_PER_DAY;
 /// Limits the number of sources, because a refresh runs one query per changed source.
 constexpr std::size_t kSourcesMax = 16;
-
-digest::Bytes sha256_of(const std::string& text) {
-    return digest::hash_of(digest::Hash::kSha256, as_bytes(text));
-}
 
 const char* identity_column(const LiveSource& source) {
     return source.is_log() ? "_offset" : source.topic->key_column();
@@ -55,8 +47,10 @@ bool hides_row_identity(const LiveSource& source) {
 
 class LivePlanner {
   public:
-    LivePlanner(LiveSession& session, live::Definition definition, std::string state_table)
+    LivePlanner(LiveSession& session, live::Definition definition, std::string state_table,
+                const std::vector<schema::Dependency>* dependencies = nullptr)
         : session_(session), text_(definition.query) {
+        if (dependencies != nullptr) plan_.dependencies = *dependencies;
         plan_.definition = std::move(definition);
         plan_.state_table = std::move(state_table);
     }
@@ -98,7 +92,11 @@ class LivePlanner {
     }
 
     void prepare() {
-        const auto statement = DuckStatement::prepare(session_.session(), plan_.definition.query);
+        const std::string& written = plan_.definition.query;
+        plan_.present_query = plan_.dependencies ? with_present_names(written, *plan_.dependencies,
+                                                                      topics_of(session_))
+                                                 : written;
+        const auto statement = DuckStatement::prepare(session_.session(), plan_.present_query);
         if (statement->parsed().type != duckdb::StatementType::SELECT_STATEMENT)
             raise(sqlstate::kSyntaxError, "a live query must be a SELECT");
         if (!statement->parameters().empty()) reject("a live query cannot have parameters");
@@ -150,7 +148,7 @@ class LivePlanner {
     void plan_incremental() {
         InlinedQuery inlined;
         if (!plan_.is_continuous())
-            attempt([&] { inlined = inline_subqueries(session_, plan_.definition.query); });
+            attempt([&] { inlined = inline_subqueries(session_, plan_.present_query); });
         text_ += inlined.views;
         if (inlined.has_subqueries) attempt([&] { adopt(inlined.query->Copy()); });
         plan_strategy();
@@ -486,36 +484,15 @@ class LivePlanner {
     }
 
     void note_inputs(const std::vector<contract::TopicPtr>& topics) {
-        std::string described = live::query_text(plan_.definition);
-        // A mirrored view may be ahead of its mirrored inputs, so it is recomputed. A windowed view
-        // keeps its progress instead, because recomputation would lose the windows whose records
-        // have been deleted.
-        const LivePlan& first = plan_.first_stage();
-        const bool follows_copies = first.window && first.way != Strategy::kWhole;
         for (const contract::TopicPtr& topic : topics) {
             for (const contract::TopicPtr& other : plan_.inputs)
                 if (other->id != topic->id && other->first_id() == topic->first_id())
                     reject("two inputs of the query have the same mirror.origin");
             value_or_raise(ddl::check_not_external(*topic, "run a live query on"));
-            plan_.named.push_back({.topic = topic->name});
-            if (topic->view.empty())
-                plan_.inputs.push_back(topic);
-            else
-                plan_.named.back().view_hash = hex(sha256_of(topic->view)).substr(0, 32);
-            described += '\n' + (follows_copies ? topic->first_id() : topic->id) + '\t' +
-                         topic->secrecy + '\t' + topic->view;
-            described += topic->subjects.digest + (topic->has_row_ids() ? "\trow ids" : "");
-            if (topic->cdc)
-                described += topic->cdc->key_format + (topic->cdc->has_events ? "\tevents" : "");
-            // For a windowed view, changes to unused columns must not trigger a rebuild, which
-            // would lose the windows whose records have been deleted.
-            for (const contract::Field& field : topic->fields)
-                if (!first.clock || field.is_key || mentions(text_, field.name))
-                    described += '\t' + field.name + ' ' + field.type + field.member_clause +
-                                 generation_version(*topic, field) + (field.is_key ? " key" : "");
+            plan_.named.push_back({topic->name, view_hash_of(*topic)});
+            if (topic->view.empty()) plan_.inputs.push_back(topic);
         }
-        if (plan_.state) described += "\nstate";
-        plan_.shape = 1 + std::stoll(hex(sha256_of(described)).substr(0, 15), nullptr, 16);
+        plan_.shape = plan_shape(plan_, topics, text_);
         if (!plan_.state) return;
         plan_.named.push_back({.topic = plan_.state_table});
         plan_.state->inputs = plan_.inputs;
@@ -544,21 +521,23 @@ std::string_view LivePlan::strategy_name() const {
                                        : "whole";
 }
 
-LivePlan plan_live(LiveSession& session, live::Definition definition, std::string state_table) {
+LivePlan plan_live(LiveSession& session, live::Definition definition, std::string state_table,
+                   const std::vector<schema::Dependency>* dependencies) {
     if (definition.options.is_changefeed) {
         if (definition.target.empty() || definition.closes_windows())
             reject("only a continuous query without EMIT can have an envelope",
                    "CREATE CONTINUOUS QUERY name WITH (envelope = 'debezium') INTO topic AS ...");
         // The plan of a view has the input and the columns.
-        LivePlan feed = LivePlanner(session, {.query = definition.query}, "").make();
+        LivePlan feed = LivePlanner(session, {.query = definition.query}, "", dependencies).make();
         const bool is_direct = feed.named.size() == 1 && feed.inputs.size() == 1;
-        check_changefeed(definition.query, is_direct ? feed.inputs[0].get() : nullptr);
+        check_changefeed(feed.present_query, is_direct ? feed.inputs[0].get() : nullptr);
         feed.definition = std::move(definition);
         feed.way = LivePlan::Strategy::kMerge;
         feed.reason.clear();
         return feed;
     }
-    LivePlan plan = LivePlanner(session, std::move(definition), std::move(state_table)).make();
+    LivePlan plan =
+        LivePlanner(session, std::move(definition), std::move(state_table), dependencies).make();
     declare_key(plan);
     return plan;
 }

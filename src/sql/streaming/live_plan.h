@@ -27,6 +27,10 @@ struct LivePlan {
     };
 
     live::Definition definition;
+    /// Unset if the query has no record of them, as in a subscription.
+    std::optional<std::vector<schema::Dependency>> dependencies;
+    /// `definition.query`, with the present names of its dependencies.
+    std::string present_query;
     /// All relations that the query names, and those among them that are not SQL views.
     std::vector<schema::LiveInput> named;
     std::vector<contract::TopicPtr> inputs;
@@ -110,6 +114,7 @@ struct LivePlan {
 
 /// Throws if the query is invalid, or cannot be maintained as its clauses require. The plan
 /// has one stage unless `state_table` names a table for its state.
-LivePlan plan_live(LiveSession& session, live::Definition definition, std::string state_table = {});
+LivePlan plan_live(LiveSession& session, live::Definition definition, std::string state_table = {},
+                   const std::vector<schema::Dependency>* dependencies = nullptr);
 
 }  // namespace dlog::duck

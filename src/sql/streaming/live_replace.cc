@@ -1,5 +1,6 @@
 #include "streaming/live_replace.h"
 
+#include <algorithm>
 #include <optional>
 #include <set>
 #include <string>
@@ -8,9 +9,11 @@
 
 #include "base/sql_words.h"
 #include "base/sqlstate.h"
+#include "ddl/dependents.h"
 #include "ddl/errors.h"
 #include "ddl/views.h"
 #include "duck/errors.h"
+#include "schema/dependencies.h"
 #include "schema/live.h"
 #include "streaming/live_state.h"
 #include "streaming/materialized_view.h"
@@ -28,9 +31,10 @@ namespace {
 }
 
 /// The query may have become invalid, which is a common reason to replace it.
-std::optional<LivePlan> try_plan(LiveSession& session, const live::Definition& definition) {
+std::optional<LivePlan> try_plan(LiveSession& session, const live::Definition& definition,
+                                 const contract::Topic& topic) {
     try {
-        return plan_live(session, definition);
+        return plan_live(session, definition, {}, ddl::recorded_dependencies(topic));
     } catch (const std::exception&) {
         session.check_interrupt();
         return std::nullopt;
@@ -84,6 +88,14 @@ void check_new_view(const contract::Topic& topic, bool had_windows, const LivePl
 
 }  // namespace
 
+std::map<std::string, std::string> live_settings(const LivePlan& plan) {
+    const std::string text = live::definition_text(plan.definition);
+    return {{std::string(schema::kLiveQuerySetting), text},
+            {std::string(schema::kLiveInputsSetting), schema::inputs_text(plan.named)},
+            {std::string(schema::kDependenciesSetting),
+             schema::dependencies_setting(text, plan.dependencies.value())}};
+}
+
 void replace_live_query(ddl::Database& database, LiveSession& session,
                         const contract::TopicPtr& existing, const LivePlan& plan) {
     if (!existing->live.is_own)
@@ -99,13 +111,13 @@ void replace_live_query(ddl::Database& database, LiveSession& session,
     if (std::set(was.options.key.begin(), was.options.key.end()) !=
         std::set(plan.definition.options.key.begin(), plan.definition.options.key.end()))
         reject_replacement(*existing, "its key cannot change");
-    const std::string inputs = schema::inputs_text(plan.named);
-    contract::TopicChange change{
-        .settings = {{std::string(schema::kLiveQuerySetting), definition_text(plan.definition)},
-                     {std::string(schema::kLiveInputsSetting), inputs},
-                     {std::string(schema::kLiveErrorSetting), ""}}};
-    if (query_text(was) != query_text(plan.definition) || plan.named != existing->live.inputs) {
-        const std::optional<LivePlan> old = try_plan(session, was);
+    contract::TopicChange change{.settings = live_settings(plan)};
+    change.settings.emplace(schema::kLiveErrorSetting, "");
+    const auto* const recorded = ddl::recorded_dependencies(*existing);
+    if (query_text(was) != query_text(plan.definition) ||
+        !std::ranges::is_permutation(plan.named, existing->live.inputs) ||
+        (recorded != nullptr && *recorded != plan.dependencies)) {
+        const std::optional<LivePlan> old = try_plan(session, was, *existing);
         if (plan.is_continuous()) {
             check_new_continuous(database, *existing, old, plan);
         } else {

@@ -6,11 +6,17 @@
 /// not keep correct is rejected.
 #pragma once
 
+#include <map>
+#include <string>
+
 #include "ddl/database.h"
 #include "session/streamsession/live_session.h"
 #include "streaming/live_plan.h"
 
 namespace dlog::duck {
+
+/// Returns the settings that define the plan's live query.
+[[nodiscard]] std::map<std::string, std::string> live_settings(const LivePlan& plan);
 
 /// `existing` is locked. `session` is used to plan its present query. Throws on error.
 void replace_live_query(ddl::Database& database, LiveSession& session,

@@ -197,7 +197,7 @@ TEST_CASE_FIXTURE(ExpiringInput,
     expire(10);
     const TopicPtr input = log->find("t").value();
     std::vector<Field> fields = input->fields;
-    fields.back().set_member("other");
+    fields.back().generation = "1";
     REQUIRE(log->alter(input, {.fields = fields, .dropped = input->dropped}));
     add("30, 31");
     CHECK(sql("SELECT n FROM v ORDER BY w") == "24\n7\n");

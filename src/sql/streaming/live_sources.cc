@@ -1,6 +1,7 @@
 #include "streaming/live_sources.h"
 
 #include <algorithm>
+#include <array>
 #include <numeric>
 #include <set>
 #include <span>
@@ -115,6 +116,17 @@ ExpressionTree inside_subquery(LiveSession& session, duckdb::TableRef& subquery,
     return is_possible ? std::move(expression) : nullptr;
 }
 
+/// Whether an alias takes the name of a system column, or is that of a record's own field.
+bool renames_system_column(const contract::Topic& topic, std::span<const std::string> aliases) {
+    constexpr std::array kSystemColumns = {"_partition", "_offset", "_timestamp", "_key",
+                                           "_row_id",    "_error",  "_rest"};
+    return aliases.size() > topic.fields.size() ||
+           std::ranges::any_of(aliases, [&](const std::string& alias) {
+               return std::ranges::contains(kSystemColumns, lower_ascii(alias)) &&
+                      topic.find_field(alias) == nullptr;
+           });
+}
+
 /// A column of a source, plus an optional constant interval.
 struct Moment {
     std::size_t source = 0;
@@ -199,15 +211,18 @@ class SourceReader {
             path_.pop_back();
             return is_read;
         }
-        if (!from.column_name_alias.empty()) return false;
-        if (from.type == TableReferenceType::JOIN) return read_join(from.Cast<duckdb::JoinRef>());
+        if (from.type == TableReferenceType::JOIN)
+            return from.column_name_alias.empty() && read_join(from.Cast<duckdb::JoinRef>());
         if (from.type != TableReferenceType::BASE_TABLE) return false;
         const auto& table = from.Cast<duckdb::BaseTableRef>();
         const bool is_public = table.schema_name.empty() || table.schema_name == "public";
         contract::TopicPtr topic = value_or_raise(session_.pinned().find(table.table_name));
         if (!is_public || table.at_clause || topic == nullptr || !topic->view.empty()) return false;
-        sources_.push_back(
-            {.alias = alias_of_item(table), .topic = std::move(topic), .path = path_});
+        if (renames_system_column(*topic, table.column_name_alias)) return false;
+        sources_.push_back({.alias = alias_of_item(table),
+                            .topic = std::move(topic),
+                            .path = path_,
+                            .column_aliases = table.column_name_alias});
         return true;
     }
 
@@ -403,6 +418,7 @@ duckdb::unique_ptr<duckdb::TableRef> table_of(const LiveSource& source) {
     auto table = duckdb::make_uniq<duckdb::BaseTableRef>();
     table->table_name = source.topic->name;
     table->alias = source.alias;
+    table->column_name_alias = source.column_aliases;
     return table;
 }
 

@@ -20,6 +20,7 @@ struct LiveSource {
     contract::TopicPtr topic;
     /// The aliases of the plain subqueries that contain it, from the outermost one.
     std::vector<std::string> path = {};
+    duckdb::vector<std::string> column_aliases = {};
     /// For the table of an IN or EXISTS subquery: the position of that among those of its WHERE.
     std::optional<std::size_t> test = {};
     /// Set if the table is in such a subquery, or on the right of a LEFT JOIN, where a new row can

@@ -9,6 +9,7 @@
 #include "base/sqlstate.h"
 #include "commands/ddl_statement.h"
 #include "contract/client.h"
+#include "ddl/dependents.h"
 #include "ddl/errors.h"
 #include "ddl/tables.h"
 #include "ddl/view_columns.h"
@@ -24,6 +25,7 @@
 #include "streaming/materialized_view.h"
 #include "streaming/view_refresh.h"
 #include "tables/column_origins.h"
+#include "tables/stored_view.h"
 
 namespace dlog::duck {
 namespace {
@@ -266,6 +268,26 @@ class CreateStatement final : public contract::Statement {
         return definition;
     }
 
+    /// If the statement repeats the replaced query with the present names, that query stays as it
+    /// was written, and keeps its progress.
+    std::vector<schema::Dependency> dependencies_of(ddl::Database& database,
+                                                    live::Definition& definition,
+                                                    const TopicPtr& replaced) const {
+        const auto* const recorded = replaced ? ddl::recorded_dependencies(*replaced) : nullptr;
+        if (recorded != nullptr && database.check_present_names(replaced)) {
+            std::string written = value_or_raise(live::read_definition(replaced->live.query)).query;
+            if (with_present_names(written, *recorded, topics_of(session_.context())) ==
+                definition.query) {
+                definition.query = std::move(written);
+                return *recorded;
+            }
+        }
+        std::vector<schema::Dependency> objects = database.dependencies_in(definition.query);
+        for (schema::Dependency& table : objects)
+            if (definition.options.is_changefeed) table = {table.written, table.topic};
+        return objects;
+    }
+
     /// A view whose query stays the same keeps its stages, and with them its progress.
     std::string state_table_for(const live::Definition& definition,
                                 const TopicPtr& replaced) const {
@@ -289,12 +311,13 @@ class CreateStatement final : public contract::Statement {
         return topic;
     }
 
-    LivePlan plan_of(LiveSession& session, live::Definition definition,
+    LivePlan plan_of(ddl::Database& database, LiveSession& session, live::Definition definition,
                      const TopicPtr& replaced) const {
+        const auto dependencies = dependencies_of(database, definition, replaced);
         std::string state_table = state_table_for(definition, replaced);
         const bool names_itself = mentions(definition.query, name_);
         try {
-            return plan_live(session, std::move(definition), std::move(state_table));
+            return plan_live(session, std::move(definition), std::move(state_table), &dependencies);
         } catch (const std::exception& thrown) {
             const contract::Error error = error_from(duckdb::ErrorData(thrown), {});
             if (!names_itself || error.message != "table " + name_ + " does not exist") throw;
@@ -324,7 +347,7 @@ class CreateStatement final : public contract::Statement {
                                "Create it outside of a transaction, and without WITH NO DATA.");
         contract::Log& log = log_of(session_.context());
         LiveSession session(session_, transaction_log(session_));
-        const LivePlan plan = plan_of(session, std::move(definition), *replaced);
+        const LivePlan plan = plan_of(database, session, std::move(definition), *replaced);
         if (!plan.inputs.empty()) DLOG_TRY(log.ranges(plan.inputs));
         check_keepable(log, name_, plan);
         if (plan.unstorable_column)
@@ -340,18 +363,17 @@ class CreateStatement final : public contract::Statement {
                               : create_view(database, plan, std::move(settings));
     }
 
-    static ddl::Settings live_settings(const live::Definition& definition,
-                                       const std::vector<schema::LiveInput>& inputs) {
-        return {{std::string(schema::kLiveQuerySetting), live::definition_text(definition)},
-                {std::string(schema::kLiveInputsSetting), schema::inputs_text(inputs)},
-                {"cleanup.policy", "compact"},
-                {"message.timestamp.type", "LogAppendTime"},
-                {"partitions", "1"}};
+    static ddl::Settings settings_of(const LivePlan& plan) {
+        ddl::Settings settings = live_settings(plan);
+        settings.insert({{"cleanup.policy", "compact"},
+                         {"message.timestamp.type", "LogAppendTime"},
+                         {"partitions", "1"}});
+        return settings;
     }
 
     ddl::Done create_view(ddl::Database& database, const LivePlan& plan,
                           ddl::Settings asked) const {
-        ddl::Settings settings = live_settings(plan.definition, plan.named);
+        ddl::Settings settings = settings_of(plan);
         settings.emplace("model", "table");
         for (const auto& [name, value] : settings)
             if (asked.contains(name) && asked.at(name) != value)
@@ -393,8 +415,7 @@ class CreateStatement final : public contract::Statement {
         else if (!settings.empty())
             return ddl::reject("WITH applies only to a new topic, but " + ddl::quoted(name) +
                                " already exists");
-        return database.create(
-            {.name = name_, .fields = {}, .settings = live_settings(plan.definition, plan.named)});
+        return database.create({.name = name_, .fields = {}, .settings = settings_of(plan)});
     }
 
     DuckSession& session_;
@@ -408,18 +429,6 @@ class CreateStatement final : public contract::Statement {
 };
 
 }  // namespace
-
-void replace_view_query(DuckSession& session, ddl::Database& database, const TopicPtr& view,
-                        const std::string& query) {
-    live::Definition definition = value_or_raise(live::read_definition(view->live.query));
-    definition.query = query;
-    const std::string state_table = schema::state_topic_of(view->name);
-    LiveSession live(session, transaction_log(session));
-    replace_live_query(
-        database, live, view,
-        plan_live(live, std::move(definition),
-                  schema::has_input(view->live.inputs, state_table) ? state_table : ""));
-}
 
 std::unique_ptr<contract::Statement> prepare_live_query(DuckSession& session, std::string tag,
                                                         parser::CreateLiveQuery statement) {

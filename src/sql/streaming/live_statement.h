@@ -23,8 +23,4 @@ std::unique_ptr<contract::Statement> prepare_live_query(DuckSession& session, st
 std::unique_ptr<contract::Statement> prepare_refresh(DuckSession& session, std::string tag,
                                                      const parser::Refresh& refresh);
 
-/// Implements `ddl::Database::replace_view_query`. Throws.
-void replace_view_query(DuckSession& session, ddl::Database& database,
-                        const contract::TopicPtr& view, const std::string& query);
-
 }  // namespace dlog::duck

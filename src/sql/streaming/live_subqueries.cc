@@ -66,7 +66,8 @@ class SubqueryInliner {
             const auto topic = value_or_raise(session_.pinned().find(named.table_name));
             if (topic == nullptr || topic->view.empty() || !count_subquery()) return;
             result_.views += '\n' + topic->view;
-            replace(table, std::move(read(*topic)->node), {});
+            replace(table, std::move(read(*with_present_names(topic, topics_of(session_)))->node),
+                    {});
         };
         views.visit(*statement);
         return statement;
@@ -192,6 +193,14 @@ class SubqueryInliner {
 };
 
 }  // namespace
+
+FindTopic topics_of(LiveSession& session) {
+    // A schema must not become an input of the plan.
+    return [&session](const std::string& name) {
+        return value_or_raise(name.ends_with('.') ? session.log().find(name)
+                                                  : session.pinned().find(name));
+    };
+}
 
 InlinedQuery inline_subqueries(LiveSession& session, const std::string& text) {
     return SubqueryInliner(session).run(text);

@@ -16,8 +16,12 @@
 #include "duck/sql_trees.h"
 #include "session/streamsession/live_session.h"
 #include "session/windows.h"
+#include "translate/scopes/present_names.h"
 
 namespace dlog::duck {
+
+/// Finds the topics of the plan that is being made.
+FindTopic topics_of(LiveSession& session);
 
 struct InlinedQuery {
     /// Null if the query is too large, or could see the exported columns. Its time windows are not

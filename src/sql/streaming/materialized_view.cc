@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/sqlstate.h"
+#include "ddl/dependents.h"
 #include "ddl/errors.h"
 #include "duck/errors.h"
 #include "duck/vectors.h"
@@ -383,7 +384,8 @@ void MaterializedView::follow_topics() {
     if (view->id != view_->id) stop(ddl::quoted(view_->name) + " was dropped", "");
     const bool is_same = view->fields == view_->fields && view->view == view_->view &&
                          view->live.query == view_->live.query &&
-                         view->live.inputs == view_->live.inputs;
+                         view->live.inputs == view_->live.inputs &&
+                         view->dependencies == view_->dependencies;
     view_ = view;
     const std::string state_table = schema::state_topic_of(view_->name);
     if (plan_ && is_same && !session_.pinned().is_outdated() &&
@@ -391,12 +393,19 @@ void MaterializedView::follow_topics() {
         return;
     plan_.reset();
     pace_ = {};
-    LivePlan plan =
-        plan_live(session_, value_or_raise(live::read_definition(view_->live.query)),
-                  schema::has_input(view_->live.inputs, state_table) ? state_table : "");
-    state_ = plan.state ? find_exact_topic(session_.log(), state_table) : nullptr;
-    check_plan(plan);
-    plan_ = std::move(plan);
+    try {
+        LivePlan plan =
+            plan_live(session_, value_or_raise(live::read_definition(view_->live.query)),
+                      schema::has_input(view_->live.inputs, state_table) ? state_table : "",
+                      ddl::recorded_dependencies(*view_));
+        state_ = plan.state ? find_exact_topic(session_.log(), state_table) : nullptr;
+        check_plan(plan);
+        plan_ = std::move(plan);
+    } catch (const std::exception&) {
+        // An input may have been renamed between the lookups of the view and of that input.
+        if (find_exact_topic(session_.log(), view_->name)->version == view_->version) throw;
+        follow_topics();
+    }
 }
 
 void MaterializedView::check_plan(const LivePlan& plan) {

@@ -1,4 +1,4 @@
-"""dbt with four threads: seeds, views, tables, each incremental strategy, snapshots, tests and the documentation."""
+"""dbt with four threads: seeds, views of both kinds, tables, each incremental strategy, snapshots, tests and docs."""
 
 import json
 import pathlib
@@ -21,6 +21,7 @@ def build(*words: str) -> None:
     show(
         "SELECT * FROM analytics.revenue ORDER BY 1",
         "SELECT * FROM analytics.ranking ORDER BY 1",
+        "SELECT * FROM analytics.best",
         *(f"SELECT * FROM analytics.orders_{name} ORDER BY id, updated_at"
           for name in ("appended", "replaced", "merged")),
         "SELECT * FROM analytics_history.orders_history ORDER BY id, updated_at",

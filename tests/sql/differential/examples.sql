@@ -502,3 +502,41 @@ COPY t TO STDOUT CSV FORCE QUOTE id, a ESCAPE '|';
 COPY (SELECT a, name FROM t) TO STDOUT (FORMAT csv, HEADER, FORCE_QUOTE *);
 COPY t (id) TO STDOUT (FORMAT csv, FORCE_QUOTE (a));
 COPY t TO STDOUT (FORCE_QUOTE (a));
+
+-- spellings that the engine's grammar lacks
+SELECT pg_catalog.abs(-a) OPERATOR(pg_catalog.+) 1, 'pg_catalog.x' AS "pg_catalog" FROM t ORDER BY 1;
+SELECT relname FROM "pg_catalog".pg_class c WHERE c.oid OPERATOR(pg_catalog.=) 't'::pg_catalog.regclass;
+SELECT name COLLATE pg_catalog.default FROM t WHERE name OPERATOR(pg_catalog.~) '^a' ORDER BY 1;
+SELECT id FROM t WHERE name <> ALL ('{ann,"o''k"}') AND id = ANY ('{1, 2,NULL}');
+SELECT 1 = ANY ('{}'), 2 <> ALL ('{3,NULL}'), 'a b' = ANY ('{"a b"}'), 3 = ANY ('{{1,2},{3,4}}');
+SELECT 1 = ANY ('{1');
+CREATE TABLE w (at timestamp CHECK (at > '2000-01-01'));
+INSERT INTO w (at) VALUES ('2020-01-01');
+SELECT at, (w.AT AT TIME ZONE 'UTC') AT TIME ZONE 'UTC' AS later FROM w WHERE at IS NOT NULL ORDER BY at;
+CREATE VIEW latest AS SELECT max(at) AS at FROM w;
+UPDATE w SET at = at + interval '1 day' RETURNING at;
+TABLE latest;
+
+-- a star over duplicate columns or a lateral function keeps its columns too
+CREATE VIEW pairs AS SELECT count(*) AS n FROM (SELECT DISTINCT * FROM u, u AS twice) p;
+CREATE VIEW series AS SELECT * FROM u, LATERAL (SELECT * FROM t, generate_series(1, u.a) g WHERE t.id = 1) l (x, y, z, g);
+CREATE VIEW whole AS SELECT row_to_json(u)::text AS j, b FROM u;
+INSERT INTO u VALUES (1, 1, 5);
+ALTER TABLE u ADD c serial;
+ALTER TABLE t ADD c int;
+TABLE pairs;
+TABLE series;
+TABLE whole;
+ALTER TABLE u RENAME b TO renamed;
+TABLE pairs;
+TABLE series;
+TABLE whole;
+
+-- a domain compares with an array literal
+CREATE DOMAIN letter AS text CHECK (VALUE = ANY ('{a,"b''s"}'));
+CREATE DOMAIN small AS int CHECK (VALUE <> ALL ('{7,8}'));
+CREATE TABLE w (l letter, s small);
+INSERT INTO w VALUES ('a', 1), ('b''s', 2);
+INSERT INTO w VALUES ('c', 1);
+INSERT INTO w VALUES ('a', 8);
+TABLE w;

@@ -294,6 +294,16 @@ class Forms:
         return f"ALTER TABLE {self.table()} {action}"
 
     @form
+    def swap_names(self) -> str:
+        """Afterwards the names in the pools mean other objects, except within views."""
+        table, view = f"ALTER TABLE {self.table()} RENAME", f"ALTER VIEW {self.view()} RENAME"
+        return self.pick(f"{table} a TO spare; {table} b TO a; {table} spare TO b",
+                         f"{view} a TO spare; {view} b TO a; {view} spare TO b", f"{view} n TO d", f"{view} d TO n",
+                         "ALTER TABLE q RENAME TO spare; ALTER TABLE r RENAME TO q; ALTER TABLE spare RENAME TO r",
+                         "ALTER VIEW v RENAME TO spare; ALTER VIEW w RENAME TO v; "
+                         "ALTER VIEW spare RENAME TO w")  # fmt: skip
+
+    @form
     def widen_column(self) -> str:
         """Unlike PostgreSQL, DLog would also do this under a view."""
         return f"DROP VIEW IF EXISTS {', '.join(VIEWS)} CASCADE; ALTER TABLE {self.table()} ALTER d TYPE BIGINT"

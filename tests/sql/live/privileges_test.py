@@ -200,12 +200,29 @@ def test_only_its_owner_renames_a_materialized_view_and_its_state_stays_hidden(u
         ann.execute("DROP MATERIALIZED VIEW ann_rarer")
 
 
-def test_a_rename_does_not_rewrite_the_materialized_view_of_another_user(users):
+def test_the_hidden_views_of_another_user_follow_a_rename(users):
     with users.connect("root") as root, users.connect("ann") as ann:
-        ann.execute("CREATE TABLE ann_source (n INT PRIMARY KEY)")
-        root.execute("CREATE MATERIALIZED VIEW ann_watched AS SELECT n FROM ann_source")
-        assert error_of(ann, "ALTER TABLE ann_source RENAME TO ann_moved").startswith("2BP01")
-        root.execute("DROP TABLE ann_source CASCADE")
+        ann.execute("CREATE TABLE ann_source (n INT PRIMARY KEY, m INT)")
+        root.execute("CREATE VIEW peek AS SELECT n FROM ann_source")
+        root.execute("CREATE MATERIALIZED VIEW watched AS SELECT n FROM peek")
+        ann.execute("ALTER TABLE ann_source RENAME n TO k; ALTER TABLE ann_source RENAME m TO n")
+        ann.execute("ALTER TABLE ann_source RENAME TO ann_moved; CREATE TABLE ann_source AS SELECT 9 AS n")
+        ann.execute("INSERT INTO ann_moved VALUES (1, 2)")
+        root.execute("REFRESH MATERIALIZED VIEW watched")
+        assert root.execute("SELECT * FROM peek, watched").fetchall() == [(1, 1)]
+        root.execute("DROP TABLE ann_source, ann_moved CASCADE")
+
+
+def test_a_forged_dependency_does_not_learn_a_new_name(users):
+    forged = "object secret 'ann_private'"
+    plant(lambda *words: dlog(users.node, *words, check=True).stdout, "eve_view", "view=SELECT 1", author="eve")
+    dlog(users.node, "topic", "alter", "eve_view", "--config", f"sql.dependencies={forged}", check=True)
+    dlog(users.node, "topic", "create", "eve_plain", "--config", f"sql.dependencies={forged}", check=True)
+    with users.connect("ann") as ann:
+        ann.execute("CREATE TABLE ann_private (n INT)")
+        ann.execute("ALTER TABLE ann_private RENAME TO ann_layoffs")
+    for topic in ("eve_view", "eve_plain"):
+        assert forged in dlog(users.node, "topic", "describe", topic, check=True).stdout
 
 
 def test_views_and_defaults_have_no_more_privileges_than_their_author(users):

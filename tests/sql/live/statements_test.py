@@ -47,19 +47,6 @@ def test_stored_views_are_made_replaced_and_dropped_as_in_postgresql(sql):
     assert error_of(sql, "FROM two").startswith("42P01")
 
 
-@pytest.mark.parametrize("dependent", [
-    "CONTINUOUS QUERY {0}_reader INTO {0}_copy AS SELECT n FROM {0}",
-    f"MATERIALIZED VIEW {{0}}_reader AS SELECT sum(n) AS n FROM {{0}} {BY_MINUTE} EMIT FINAL",
-], ids=["continuous", "windowed"])  # fmt: skip
-def test_a_query_that_cannot_be_computed_again_blocks_renames(sql, dependent):
-    name = "pinned_" + dependent.split()[0].lower()
-    sql.execute(f"CREATE STREAM {name} (n INT, t TIMESTAMP)")
-    sql.execute("CREATE " + dependent.format(name))
-    for change in ["RENAME TO unpinned", "RENAME n TO m"]:
-        assert error_of(sql, f"ALTER TABLE {name} {change}").startswith("2BP01"), change
-    assert listed(sql, f"SELECT n FROM {name}") == []
-
-
 def test_a_stored_view_means_the_same_to_every_reader(sql):
     sql.execute("CREATE TABLE halves (a INT); INSERT INTO halves VALUES (2), (3), (4)")
     sql.execute("CREATE VIEW ones AS SELECT count(*) FROM halves WHERE a / 2 = 1 AND a = ANY ('{2,3}')")
@@ -459,14 +446,6 @@ def test_tools_can_copy_all_settings_of_a_topic_and_write_those_of_a_view_back(n
     admin.alter_configs([change])[change].result()
     sql.execute("INSERT INTO twin VALUES (1); INSERT INTO sample VALUES (1)")
     eventually(lambda: listed(sql, "FROM of_sample"), equals=[(1,)])
-
-
-def test_a_materialized_view_follows_what_it_reads_to_another_name(sql):
-    sql.execute("CREATE TABLE fixed (a INT, b INT); CREATE MATERIALIZED VIEW of_fixed AS SELECT a FROM fixed")
-    sql.execute("ALTER TABLE fixed RENAME TO moved")
-    sql.execute("ALTER TABLE moved RENAME COLUMN a TO c")
-    sql.execute("INSERT INTO moved VALUES (1, 2)")
-    eventually(lambda: listed(sql, "SELECT a FROM of_fixed"), equals=[(1,)])
 
 
 @pytest.mark.parametrize(("query", "expected"), [

@@ -226,8 +226,7 @@ class ConfigAlteration {
         std::string reason = fault_of_checks(next);
         if (reason.empty()) reason = fault_of_rule_columns(topic.spec(), next);
         if (reason.empty())
-            reason =
-                fault_of_replaced_query(author_, topic.descriptor().live, next.descriptor.live);
+            reason = fault_of_replaced_query(author_, topic.descriptor(), next.descriptor);
         if (reason.empty())
             reason = fault_of_keyed_partitions(next.descriptor, topic.partitions.size());
         if (!reason.empty()) return reject(ErrorCode::kInvalidConfig, std::move(reason));

@@ -11,6 +11,7 @@
 #include "metadata/state.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
+#include "schema/dependencies.h"
 #include "schema/external.h"
 #include "schema/object.h"
 
@@ -36,6 +37,15 @@ std::set<std::string> sql_definitions(const schema::Descriptor& topic) {
 bool is_external_location(const schema::Descriptor& topic, std::string_view definition) {
     return topic.external && topic.external->kind == schema::External::Kind::kLocation &&
            definition == external_of(topic);
+}
+
+/// Other dependencies, or other names for a view's columns, give the same SQL another meaning.
+bool binds_alike(const schema::Descriptor& one, const schema::Descriptor& other) {
+    const auto is_same = [](const schema::Column& left, const schema::Column& right) {
+        return left.name == right.name && left.member() == right.member();
+    };
+    return one.dependencies == other.dependencies &&
+           std::ranges::equal(one.view_columns.columns, other.view_columns.columns, is_same);
 }
 
 std::string_view principal_in(std::string_view user) {
@@ -92,6 +102,9 @@ std::expected<void, std::string> record_authors(const Author& author,
         if (!is_unchanged && named.empty() && !author.is_super && is_external_location(next, sql))
             return std::unexpected("Only a super user can define an external location.");
         list.add(sql, is_unchanged ? known : written_by(author, named));
+        if (is_unchanged && !author.is_super && sql == schema::sql_of(next) &&
+            !binds_alike(present, next))
+            list.add(sql, written_by(author, {}));
     }
     std::string text = list.text();
     if (text.size() > kAuthorsBytesMax)

@@ -75,6 +75,17 @@ TEST_CASE_FIXTURE(AuthoredTopic, "a user who writes back another's definition do
     CHECK(authors_of("1") == Authors{"User:bob host=10.0.0.7"});
 }
 
+TEST_CASE_FIXTURE(AuthoredTopic, "a user who redirects the names of a view becomes an author") {
+    alter(root, {{.name = "view", .value = "FROM a"}});
+    SUBCASE("its tables") {
+        alter(bob, {{.name = "sql.dependencies", .value = "object a 'secret'"}});
+    }
+    SUBCASE("its own columns") {
+        alter(bob, {{.name = "view.columns", .value = "query sha256 '0' type secret 'INT'"}});
+    }
+    CHECK(authors_of("FROM a") == Authors{root.user, bob.user});
+}
+
 TEST_CASE_FIXTURE(AuthoredTopic, "an outdated list of authors does not adopt a newer view") {
     const std::string seen = state.topic("t")->descriptor().authors;
     alter(bob, {{.name = "view", .value = "FROM secret"}});

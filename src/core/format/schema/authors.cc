@@ -4,13 +4,10 @@
 #include "base/split.h"
 
 namespace dlog::schema {
-namespace {
 
 std::string definition_hash(std::string_view sql) {
     return std::to_string(SipHash<2, 4>::of(as_bytes(sql), 0, 0));
 }
-
-}  // namespace
 
 AuthorList::AuthorList(std::string_view setting) {
     for (const std::string_view line : split_at(setting, '\n')) {

@@ -20,6 +20,9 @@ inline constexpr std::string_view kUnknownAuthor = "unknown";
 /// User names in the format of `access::caller_text`.
 using Authors = std::set<std::string>;
 
+/// Identifies a definition within its topic.
+[[nodiscard]] std::string definition_hash(std::string_view sql);
+
 /// Maps the hash of each view definition or column default to its authors. A definition may use
 /// only privileges that all its authors have, so a hash collision can only restrict access.
 class AuthorList {

@@ -93,6 +93,12 @@ void store_objects(const Descriptor& from, Stored& to) {
                        one->webhook};
     to.pipeline_owner = from.pipeline_owner;
     to.authors = from.authors;
+    to.sql_hash = from.dependencies.sql_hash;
+    for (const Dependency& one : from.dependencies.objects) {
+        to.dependencies.push_back({one.written, one.topic, {}, one.is_approximate});
+        for (const auto& [written, member] : one.columns)
+            to.dependencies.back().columns.push_back({written, member});
+    }
 }
 
 /// Converts a stored descriptor, and notes whether all its enums were in range.
@@ -184,6 +190,13 @@ class Loader {
         }
         to.pipeline_owner = from.pipeline_owner;
         to.authors = from.authors;
+        to.dependencies.sql_hash = from.sql_hash;
+        for (const auto& one : from.dependencies) {
+            Dependency& object = to.dependencies.objects.emplace_back(one.written, one.topic);
+            object.is_approximate = one.is_approximate;
+            for (const auto& [written, member] : one.columns)
+                object.columns.push_back({written, member});
+        }
     }
 
     bool is_valid_ = true;

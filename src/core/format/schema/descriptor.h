@@ -51,9 +51,36 @@ inline constexpr std::string_view kDecimalsNames[] = {"base64", "string"};
 struct ViewColumns {
     /// In hexadecimal. The columns are outdated unless this is the hash of the view's query.
     std::string query_sha256 = {};
-    std::vector<Column> columns = {};  ///< Only their names and types.
+    /// Only their names and types. The member of a renamed column is its name in the query.
+    std::vector<Column> columns = {};
 
     bool operator==(const ViewColumns&) const = default;
+};
+
+/// A relation or function that stored SQL names. See dependencies.h.
+struct Dependency {
+    struct UsedColumn {
+        std::string written;  ///< Its name when the SQL was written.
+        std::string member;   ///< See `Column::member`, which identifies it.
+
+        bool operator==(const UsedColumn&) const = default;
+    };
+
+    std::string written;  ///< Its full name in the SQL.
+    std::string topic;    ///< Its present name.
+    std::vector<UsedColumn> columns = {};
+    /// The SQL has names of unknown origin, so `columns` has all that it mentions.
+    bool is_approximate = false;
+
+    bool operator==(const Dependency&) const = default;
+};
+
+struct Dependencies {
+    /// The objects are outdated unless this is the hash of the topic's SQL.
+    std::string sql_hash = {};
+    std::vector<Dependency> objects = {};
+
+    bool operator==(const Dependencies&) const = default;
 };
 
 /// See live.h.
@@ -94,6 +121,7 @@ struct Descriptor {
     std::optional<Pipeline> pipeline = {};
     std::string pipeline_owner = {};
     std::string authors = {};  ///< See authors.h.
+    Dependencies dependencies = {};
 
     /// Also true for a table that has dropped all its columns.
     [[nodiscard]] bool has_schema() const {

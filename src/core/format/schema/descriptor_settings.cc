@@ -13,6 +13,7 @@
 #include "base/trim.h"
 #include "protocol/types.h"
 #include "schema/authors.h"
+#include "schema/dependencies.h"
 #include "schema/kind.h"
 #include "schema/lease_table.h"
 #include "schema/object.h"
@@ -163,6 +164,9 @@ constexpr Setting kDescriptorSettings[] = {
      [](From from) { return from.pipeline_owner; }},
     {kAuthorsSetting, [](To to, Text text) { return assign_text(to.authors, text); },
      [](From from) { return from.authors; }},
+    {kDependenciesSetting,
+     [](To to, Text text) { return assign(to.dependencies, parse_dependencies(text)); },
+     [](From from) { return dependencies_text(from.dependencies); }},
 };
 
 const Setting* find_descriptor_setting(Text name) {
@@ -218,7 +222,11 @@ Descriptor descriptor_of(const Settings& settings) {
 std::string view_columns_text(const ViewColumns& view) {
     if (view.query_sha256.empty()) return {};
     std::vector<Comment> lines = {{"query", "sha256", view.query_sha256}};
-    for (const Column& column : view.columns) lines.push_back({"type", column.name, column.type});
+    for (const Column& column : view.columns) {
+        lines.push_back({"type", column.name, column.type});
+        if (!column.member_clause.empty())
+            lines.push_back({"member", column.name, column.member()});
+    }
     return comments_text(lines);
 }
 
@@ -228,6 +236,8 @@ std::expected<ViewColumns, std::string> parse_view_columns(std::string_view text
     for (const auto& [kind, name, value] : lines) {
         if (kind == "query")
             view.query_sha256 = value;
+        else if (kind == "member" && !view.columns.empty())
+            view.columns.back().set_member(value);
         else
             view.columns.push_back({name, value});
     }

@@ -140,7 +140,10 @@ struct SavedValue {
 class Session {
   public:
     virtual ~Session() = default;
-    [[nodiscard]] virtual Result<std::unique_ptr<Statement>> prepare(std::string_view text) = 0;
+    /// `parameter_types` has the SQL types of $1, $2 and so on. Missing and empty ones are
+    /// inferred.
+    [[nodiscard]] virtual Result<std::unique_ptr<Statement>> prepare(
+        std::string_view text, std::span<const std::string> parameter_types = {}) = 0;
     [[nodiscard]] virtual TransactionState transaction() const = 0;
     /// Aborts the open transaction, if any, because of an error. It then accepts only ROLLBACK.
     virtual void note_failure() = 0;

@@ -33,6 +33,7 @@ void swap_definitions(Topic& topic, schema::Descriptor& other) {
     std::swap(topic.object, other.object);
     std::swap(topic.pipeline, other.pipeline);
     std::swap(topic.authors, other.authors);
+    std::swap(topic.dependencies, other.dependencies);
     std::swap(topic.conversion, other.conversion);
 }
 

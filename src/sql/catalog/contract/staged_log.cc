@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "contract/cluster_time.h"
+#include "schema/dependencies.h"
 
 namespace dlog::contract {
 namespace {
@@ -268,9 +269,20 @@ Result<void> StagedLog::stage_name(StagedTopic topic, const std::string& name) {
 }
 
 Result<void> StagedLog::rename(const TopicPtr& topic, const std::string& name) {
+    DLOG_TRY_ASSIGN(const std::vector<TopicPtr> others, topics());
     const std::lock_guard lock(mutex_);
     DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));
-    return stage_name(std::move(staged), name);
+    const schema::Renames renames = {{staged.now->name, name}};
+    DLOG_TRY(stage_name(std::move(staged), name));
+    for (const TopicPtr& other : others) {
+        const auto settings =
+            schema::settings_after(renames, other->dependencies, other->live.inputs);
+        if (settings.empty()) continue;
+        DLOG_TRY_ASSIGN(StagedTopic dependent, entry_for(other));
+        dependent.follow_rename(settings);
+        put(std::move(dependent));
+    }
+    return {};
 }
 
 Result<void> StagedLog::restore(const TopicPtr& topic, const std::string& name) {

@@ -73,6 +73,12 @@ void StagedTopic::rename(std::string name) {
     now = std::make_shared<const Topic>(std::move(renamed));
 }
 
+void StagedTopic::follow_rename(const std::map<std::string, std::string>& settings) {
+    for (const auto& [name, value] : settings)
+        if (committed == nullptr || change.settings.contains(name)) change.settings[name] = value;
+    now = std::make_shared<const Topic>(changed_topic(*now, {.settings = settings}));
+}
+
 NewTopic StagedTopic::to_create() const {
     DLOG_ASSERT(committed == nullptr, now->name);
     NewTopic topic = created;

@@ -36,6 +36,9 @@ struct StagedTopic {
     [[nodiscard]] bool is_altered() const { return change.fields || !change.settings.empty(); }
     void alter(const TopicChange& more);
     void rename(std::string name);
+    /// Gives it the result of `schema::settings_after`. The log derives that itself at COMMIT, so
+    /// only settings that the transaction has set become part of `change`.
+    void follow_rename(const std::map<std::string, std::string>& settings);
     /// Returns `created` with the subsequent alterations applied.
     [[nodiscard]] NewTopic to_create() const;
 };

@@ -10,6 +10,7 @@
 #include "base/row_id.h"
 #include "contract/row_id_cursor.h"
 #include "contract/topic_name.h"
+#include "schema/dependencies.h"
 
 namespace dlog::contract {
 namespace {
@@ -596,7 +597,25 @@ Result<void> TestingLog::check_changes_locked(std::span<const CatalogChange> cha
     return {};
 }
 
+void TestingLog::follow_renames_locked(std::span<const CatalogChange> changes) {
+    schema::Renames renames;
+    for (const CatalogChange& change : changes)
+        if (change.name && change.topic->log_name.empty())
+            renames[change.topic->name] = *change.name;
+    for (auto& [name, state] : topics_) {
+        const Topic& topic = *state.topic;
+        const auto settings =
+            schema::settings_after(renames, topic.dependencies, topic.live.inputs);
+        if (settings.empty() || !topic.log_name.empty()) continue;
+        Topic changed = changed_topic(topic, {.settings = settings});
+        ++changed.version;
+        changed.defined_ns = clock_ns_;
+        state.history.push_back(std::exchange(state.topic, std::make_shared<Topic>(changed)));
+    }
+}
+
 void TestingLog::apply_changes_locked(std::span<const CatalogChange> changes) {
+    follow_renames_locked(changes);
     // All topics leave the map first, because they may exchange names.
     std::vector<State> states;
     for (const CatalogChange& change : changes) {

@@ -154,6 +154,7 @@ class TestingLog : public Log {
     Result<State*> current_locked(const Topic& topic);
     TopicPtr create_locked(NewTopic topic, bool is_hidden);
     Result<void> check_changes_locked(std::span<const CatalogChange> changes);
+    void follow_renames_locked(std::span<const CatalogChange> changes);
     /// Their commit timestamp is that of the last tick.
     void apply_changes_locked(std::span<const CatalogChange> changes);
     Result<std::vector<std::int64_t>> find_latest(const Topic& topic,

@@ -140,6 +140,7 @@ struct Topic {
     std::optional<bool> declared_rejection = {};
     /// A live query's virtual topic, whose records are rows of a table with row ids.
     bool shows_row_ids = false;
+    schema::Dependencies dependencies = {};
 
     /// The name by which requests to the log refer to the topic.
     [[nodiscard]] const std::string& address() const { return log_name.empty() ? name : log_name; }

@@ -171,8 +171,7 @@ void remove_column(Table& table, const std::string& name) {
 
 Done rename_column(Database& database, Table& table, const std::string& from,
                    const std::string& to) {
-    std::vector<std::string> columns;
-    for (const contract::Field& each : table.fields) columns.push_back(each.name);
+    DLOG_TRY(record_dependents(database, table.name));
     contract::Field& field = *table.find_field(from);
     const std::string member = field.member();
     field.name = to;
@@ -186,7 +185,7 @@ Done rename_column(Database& database, Table& table, const std::string& from,
         return Done();
     }));
     DLOG_TRY(save_table(database, table, renamed_settings(*table.topic, from, to)));
-    DLOG_TRY(follow_column(database, *table.topic, columns, from, to));
+    DLOG_TRY(check_dependents(database, table.name));
     DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, table.name, from));
     return change_owner(database, sequences, table.name, to);
 }

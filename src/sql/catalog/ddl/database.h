@@ -96,19 +96,15 @@ class Database {
     /// Returns the zero-based indexes of the expression's tokens that refer to the column.
     [[nodiscard]] virtual Result<std::set<std::size_t>> column_tokens(
         std::string_view sql, const std::string& table, const std::string& column) = 0;
-    /// Whether the query of a stored or live view names the table; or its column, if not empty.
-    /// False if the view's author may not read the table.
-    [[nodiscard]] virtual bool view_refers_to(const contract::Topic& view, const std::string& table,
-                                              const std::string& column) = 0;
-    /// Gives a materialized view another SELECT, as CREATE OR REPLACE does, and keeps its options.
-    [[nodiscard]] virtual Done replace_view_query(const contract::TopicPtr& view,
-                                                  const std::string& query) = 0;
+    /// Returns the objects that a SELECT names, including missing tables, and the columns it uses.
+    [[nodiscard]] virtual std::vector<schema::Dependency> dependencies_in(
+        const std::string& query) = 0;
+    /// Whether the authors of a stored view, or the owner of a live one, may read the table.
+    [[nodiscard]] virtual bool may_read(const contract::Topic& view, const std::string& table) = 0;
+    /// Fails if the topic's SQL cannot be written with the present names of its dependencies.
+    [[nodiscard]] virtual Done check_present_names(const contract::TopicPtr& topic) = 0;
     /// Returns a SELECT with its names qualified, so that a later column cannot change its meaning.
     [[nodiscard]] virtual Result<std::string> resolved_query(const std::string& query) = 0;
-    /// Returns the columns of the table that a SELECT may use if the table had `columns`.
-    [[nodiscard]] virtual std::set<std::string> used_columns(
-        const std::string& query, const std::string& table,
-        const std::vector<std::string>& columns) = 0;
     /// Fails unless the engine supports the index. Normalizes column names to the topic's spelling.
     [[nodiscard]] virtual Done check_index(const contract::Topic& topic, schema::Index& index) = 0;
     virtual void notice(std::string message) = 0;

@@ -1,8 +1,5 @@
-/// Makes stored SQL follow a renamed table or column. The SQL is text, so it is rewritten in the
-/// renaming transaction. An alias keeps the old name, so that no other part of the query changes:
-///
-///     FROM orders    becomes    FROM sales AS orders
-///     FROM orders    becomes    FROM (SELECT id, total AS amount FROM orders) AS orders
+/// The views and functions that depend on an object, by their records (schema/dependencies.h). A
+/// rename changes none of them: `translate/present_names.h` applies it when they are used.
 #pragma once
 
 #include <map>
@@ -13,24 +10,27 @@
 
 namespace dlog::ddl {
 
-/// A materialized view that needs another query after a rename.
-struct StaleView {
-    std::string old_definition;
-    std::string query;
-};
-/// By name.
-using StaleViews = std::map<std::string, StaleView>;
+/// Returns null if the topic's SQL was set without them.
+[[nodiscard]] const std::vector<schema::Dependency>* recorded_dependencies(
+    const contract::Topic& topic);
+/// Returns the settings that give a stored view this query.
+[[nodiscard]] std::map<std::string, std::string> view_settings(Database& database,
+                                                               const std::string& query);
 
-/// Call it before the rename, and `replace_stale_views` afterwards. Each fails with 2BP01 if a view
-/// cannot follow: a continuous query, a materialized view with windows, or one that the user may
-/// not alter. A view that the user cannot see keeps the old name.
-[[nodiscard]] Result<StaleViews> follow_table(Database& database, const contract::Topic& table,
-                                              const std::string& name);
-[[nodiscard]] Done replace_stale_views(Database& database, const StaleViews& views);
-/// Like these two, but call it only after the rename. `columns` are all names before it.
-[[nodiscard]] Done follow_column(Database& database, const contract::Topic& table,
-                                 const std::vector<std::string>& columns, const std::string& from,
-                                 const std::string& to);
+/// Whether a stored or live view reads the table; or its column, if that is not empty. False if the
+/// view's author may not read the table.
+[[nodiscard]] bool reads(Database& database, const contract::Topic& view, const std::string& table,
+                         const std::string& column = {});
+/// `name` is a full name.
+[[nodiscard]] bool calls_function(Database& database, const contract::Topic& view,
+                                  const std::string& name);
+
+/// Call it before a relation or its column is renamed. Locks its views, so that concurrent renames
+/// below one view do not conflict. Records the dependencies of those that have none, or fails with
+/// 2BP01.
+[[nodiscard]] Done record_dependents(Database& database, const std::string& relation);
+/// Call it after a column was renamed. Fails with 2BP01 if a visible dependent cannot follow.
+[[nodiscard]] Done check_dependents(Database& database, const std::string& relation);
 
 /// Adds the schema to each `'name'::regclass`, so that it does not depend on the reader's path.
 [[nodiscard]] Result<std::string> with_regclass_qualified(Database& database,
@@ -39,17 +39,14 @@ using StaleViews = std::map<std::string, StaleView>;
 /// Renames all overloads. A view can follow only a move to another schema. `name` is a full name.
 [[nodiscard]] Done rename_function(Database& database, const contract::TopicPtr& function,
                                    const std::string& name);
-[[nodiscard]] bool calls_function(Database& database, const contract::Topic& view,
-                                  const std::string& name);
 
 /// Binds a table or view by its name. Never bind a stored view's text instead: that evaluates the
 /// arguments of its table functions with the session's privileges, and not with its author's.
 [[nodiscard]] Result<std::vector<std::string>> columns_of_relation(Database& database,
                                                                    const std::string& name);
 
-/// Replaces the definition of a view or function, and keeps its authors, so that their SQL does not
-/// gain this user's privileges. Fails with 42501 if the user cannot name them as authors.
-[[nodiscard]] Done redefine(Database& database, const contract::TopicPtr& topic,
-                            const std::string& definition);
+/// Fails with 42501 if another user wrote the SQL of a view or function, unless this one is an
+/// administrator. The node would then limit that SQL to this user's privileges too.
+[[nodiscard]] Done check_authorship(Database& database, const contract::Topic& topic);
 
 }  // namespace dlog::ddl

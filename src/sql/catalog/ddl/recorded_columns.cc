@@ -8,6 +8,7 @@
 #include "base/hex.h"
 #include "base/result.h"
 #include "crypto/digest/hash.h"
+#include "ddl/dependents.h"
 #include "ddl/errors.h"
 #include "ddl/table.h"
 #include "schema/descriptor_settings.h"
@@ -29,8 +30,15 @@ Done save_record(Database& database, const std::string& view,
     DLOG_TRY_ASSIGN(Table table, read_table(database, view));
     schema::ViewColumns recorded;
     if (lines && lines->size() <= kRecordedBytesMax) {
-        recorded = schema::parse_view_columns(*lines).value_or(recorded);
-        recorded.query_sha256 = query_digest(table.topic->view);
+        recorded = view_columns_of(table.topic->view,
+                                   schema::parse_view_columns(*lines).value_or(recorded).columns);
+    }
+    // Only this record has the new names, by which the view has just been bound.
+    if (has_renamed_columns(*table.topic)) {
+        const std::vector<contract::Field>& known = table.topic->view_columns.columns;
+        if (recorded.columns.size() != known.size()) return {};
+        for (std::size_t i = 0; i < known.size(); ++i)
+            recorded.columns[i].set_member(known[i].member());
     }
     if (recorded == table.topic->view_columns) return {};
     return save_table(
@@ -59,7 +67,7 @@ Done record_columns_above(Database& database, const std::string& relation,
         changed.pop_back();
         for (const contract::TopicPtr& view : topics) {
             if (view->view.empty() || seen.contains(view->name) ||
-                !database.view_refers_to(*view, below, below == relation ? column : ""))
+                !reads(database, *view, below, below == relation ? column : ""))
                 continue;
             changed.push_back(*seen.insert(view->name).first);
             const bool may_alter = database.may_alter(view->name);
@@ -86,9 +94,20 @@ std::vector<contract::Field> recorded_columns(const contract::Topic& view) {
     return fields;
 }
 
-std::string view_columns_for_query(const contract::Topic& view, const std::string& query) {
-    if (recorded_columns(view).empty()) return {};
-    return schema::view_columns_text({query_digest(query), view.view_columns.columns});
+std::vector<contract::Field> visible_columns(const contract::Topic& relation) {
+    if (relation.sequence) return {};
+    return relation.view.empty() ? relation.fields : recorded_columns(relation);
+}
+
+bool has_renamed_columns(const contract::Topic& view) {
+    const auto is_renamed = [](const auto& column) { return !column.member_clause.empty(); };
+    return std::ranges::any_of(view.view_columns.columns, is_renamed) &&
+           view.view_columns.query_sha256 == query_digest(view.view);
+}
+
+schema::ViewColumns view_columns_of(const std::string& query,
+                                    std::vector<contract::Field> columns) {
+    return {query_digest(query), std::move(columns)};
 }
 
 }  // namespace dlog::ddl

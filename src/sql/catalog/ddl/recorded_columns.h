@@ -19,9 +19,12 @@ namespace dlog::ddl {
                                         const std::string& column);
 /// Returns no columns if there is no record for the view's current query.
 [[nodiscard]] std::vector<contract::Field> recorded_columns(const contract::Topic& view);
-/// Returns the setting `view.columns` that keeps the record valid for a query with the same
-/// columns.
-[[nodiscard]] std::string view_columns_for_query(const contract::Topic& view,
-                                                 const std::string& query);
+/// Returns the columns of a table or view in the order of `*`. Empty if they are not declared.
+[[nodiscard]] std::vector<contract::Field> visible_columns(const contract::Topic& relation);
+/// Whether a column of the view has another name than in its query.
+[[nodiscard]] bool has_renamed_columns(const contract::Topic& view);
+/// Returns the record that gives a query these columns.
+[[nodiscard]] schema::ViewColumns view_columns_of(const std::string& query,
+                                                  std::vector<contract::Field> columns);
 
 }  // namespace dlog::ddl

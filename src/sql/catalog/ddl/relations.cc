@@ -43,7 +43,7 @@ Done rename_table(Database& database, Table& table, const std::string& name) {
     DLOG_TRY(check_not_reserved(old));
     DLOG_TRY(check_not_reserved(name));
     DLOG_TRY(check_free(database, name));
-    DLOG_TRY_ASSIGN(const StaleViews stale, follow_table(database, *table.topic, name));
+    DLOG_TRY(record_dependents(database, old));
     DLOG_TRY(database.check_deferred());
     DLOG_TRY(move_parts(database, table, name));
     DLOG_TRY(rename_in_foreign_keys(database, table, name));
@@ -57,7 +57,6 @@ Done rename_table(Database& database, Table& table, const std::string& name) {
     DLOG_TRY(database.rename(table.topic, name));
     if (conflicts) DLOG_TRY(database.rename(conflicts, conflict_table_name(name)));
     DLOG_TRY(change_owner(database, sequences, name, {}));
-    DLOG_TRY(replace_stale_views(database, stale));
     if (table.topic->view.empty() && !table.topic->external)
         database.notice("Kafka clients see the topic " + quoted(old) + " deleted and " +
                         quoted(name) + " created with its records; ACLs and consumer group " +

@@ -173,7 +173,8 @@ class SettingsChange {
         if (!was_readable_) return {};
         for (const Field& was : before_.fields) {
             if (!is_changed(was)) continue;
-            Done unused = table_.find_field(was.name) == nullptr
+            const Field* const now = table_.find_field(was.name);
+            Done unused = now == nullptr || now->member() != was.member()
                               ? check_no_view(database_, table_.name, was.name)
                               : check_no_materialized_view(database_, table_.name, was.name);
             if (!unused && unused.error().sqlstate == sqlstate::kDependentObjectsStillExist)
@@ -273,7 +274,10 @@ class SettingsChange {
 
     Done check_view() {
         if (table_.topic->view == before_.topic->view || table_.topic->view.empty()) return {};
-        DLOG_TRY(check_view_setting(database_, *table_.topic));
+        if (has_renamed_columns(*before_.topic))
+            return reject("a setting cannot replace a view whose columns were renamed",
+                          "Use CREATE OR REPLACE VIEW.");
+        DLOG_TRY(check_view_setting(database_, table_.topic));
         DLOG_TRY_ASSIGN(table_, read_table(database_, table_.name));
         return record_columns_above(database_, table_.name, {});
     }
@@ -396,7 +400,7 @@ Done check_new_definition(Database& database, const std::string& name, Settings 
     const std::vector<schema::Index> indexes = std::exchange(table.indexes, {});
     DLOG_TRY(save_table(database, table, std::move(settings)));
     for (const schema::Index& index : indexes) DLOG_TRY(add_index(database, table, index));
-    if (!table.topic->view.empty()) DLOG_TRY(check_view_setting(database, *table.topic));
+    if (!table.topic->view.empty()) DLOG_TRY(check_view_setting(database, table.topic));
     return database.purge(table.topic);
 }
 

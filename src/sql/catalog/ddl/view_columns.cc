@@ -1,19 +1,25 @@
 #include "ddl/view_columns.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "base/ascii.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/errors.h"
 #include "schema/names.h"
+#include "schema/sql_parts.h"
+#include "statements/names/binding.h"
 #include "statements/parser/fragments.h"
 #include "statements/parser/stars.h"
 
 namespace dlog::ddl {
 
 namespace {
+
+using Form = names::Reference::Form;
 
 /// Returns the column list that replaces the star, or nothing if no list is equivalent.
 std::optional<std::string> columns_of_star(Database& database, const parser::Star& star) {
@@ -41,13 +47,9 @@ std::optional<std::string> columns_of_star(Database& database, const parser::Sta
     return named && *named == *names ? std::optional(list) : std::nullopt;
 }
 
-Done report_unlisted_star(Database& database, const parser::Star& star) {
-    const std::string problem = "the columns of " + std::string(star.text) + " cannot be listed";
-    if (star.changes_columns)
-        return reject(problem + ", so a view cannot have it with REPLACE or RENAME",
-                      "Name the columns instead.");
-    database.notice(problem + ", so they change when its tables are altered");
-    return {};
+Failure reject_star(std::string_view star) {
+    return reject("the columns of " + std::string(star) + " cannot be fixed for a view",
+                  "Name the columns instead.");
 }
 
 Result<std::string> with_stars_expanded(Database& database, std::string_view query) {
@@ -59,7 +61,7 @@ Result<std::string> with_stars_expanded(Database& database, std::string_view que
         if (!std::exchange(is_bound, true)) DLOG_TRY(database.column_names(std::string(query)));
         if (star.begin < copied) return {};
         const auto list = star.is_item ? columns_of_star(database, star) : std::nullopt;
-        if (!list) return report_unlisted_star(database, star);
+        if (!list) return star.changes_columns ? reject_star(star.text) : Done();
         has_replacements |= !star.replacements.empty();
         // The spaces separate the list from keywords, as in `SELECT*FROM`.
         expanded.append(query.substr(copied, star.begin - copied));
@@ -79,11 +81,44 @@ Result<std::string> with_stars_expanded(Database& database, std::string_view que
     return has_replacements ? with_stars_expanded(database, expanded) : expanded;
 }
 
+/// Replaces each table that a remaining star may read with a subquery of its present columns.
+Result<std::string> with_starred_tables_fixed(Database& database, const std::string& query) {
+    std::vector<std::string_view> scopes;
+    std::string_view last_star;
+    const auto note = [&](const parser::Star& star) -> Done {
+        scopes.push_back(star.from);
+        last_star = star.text;
+        return {};
+    };
+    DLOG_TRY(parser::for_each_star(query, note));
+    if (scopes.empty() || !database.column_names(query)) return query;
+    const names::ReferencingSql sql = database.references(query);
+    scopes.clear();
+    DLOG_TRY(parser::for_each_star(sql.text, note));
+    const auto subquery = [&](const names::Reference& table) -> std::optional<std::string> {
+        if (table.kind != names::Kind::kRelation || table.form > Form::kUnaliased) return {};
+        const auto name = std::string_view(sql.text).substr(table.begin, table.end - table.begin);
+        const auto has_table = [&](std::string_view scope) {
+            return !scope.empty() && scope.begin() <= name.begin() && name.end() <= scope.end();
+        };
+        if (std::ranges::none_of(scopes, has_table)) return {};
+        const auto columns = database.column_names("TABLE " + std::string(name));
+        return "(SELECT " + schema::identifiers_text(columns.value_or({})) + " FROM " +
+               std::string(name) + ')' +
+               (table.form == Form::kUnaliased ? " AS " + schema::quoted_name(table.parts.back())
+                                               : "");
+    };
+    std::string fixed = with_references_replaced(sql, subquery);
+    if (!database.column_names(fixed)) return reject_star(last_star);
+    return fixed;
+}
+
 }  // namespace
 
 Result<std::string> with_names_fixed(Database& database, std::string_view query) {
     DLOG_TRY_ASSIGN(const std::string expanded, with_stars_expanded(database, query));
-    return database.resolved_query(expanded);
+    DLOG_TRY_ASSIGN(const std::string fixed, with_starred_tables_fixed(database, expanded));
+    return database.resolved_query(fixed);
 }
 
 Result<std::string> with_fixed_output(Database& database, std::string_view query) {

@@ -16,6 +16,7 @@
 #include "ddl/relations.h"
 #include "ddl/table.h"
 #include "ddl/view_columns.h"
+#include "schema/descriptor_settings.h"
 #include "schema/external.h"
 #include "schema/foreign_sql.h"
 #include "schema/live.h"
@@ -49,19 +50,6 @@ std::string drop_hint(const contract::Topic& topic) {
 Failure is_no(const contract::Topic& topic, ObjectKind wanted) {
     return fail(sqlstate::kWrongObjectType, quoted(topic.name) + " is not a " + name_of(wanted),
                 drop_hint(topic));
-}
-
-bool reads(Database& database, const contract::Topic& view, const std::string& table,
-           const std::string& column) {
-    return view.name != table && database.view_refers_to(view, table, column);
-}
-
-/// Unlike `reads`, it tells the table's column from another one of that name.
-bool resolves_to_column(Database& database, const contract::Topic& view, const std::string& table,
-                        const std::string& column) {
-    const auto columns = columns_of_relation(database, table);
-    return view.is_live() || !columns || !std::ranges::contains(*columns, column) ||
-           database.used_columns(view.view, table, *columns).contains(column);
 }
 
 /// In other sessions, the name of a temporary table would resolve to a different table or none.
@@ -107,29 +95,61 @@ Done name_computed_columns(Database& database, const std::string& name) {
     }
     if (!has_better_name || distinct.size() != columns.size()) return {};
     const std::string query = with_view_columns(view.topic->view, schema::identifiers_text(names));
-    DLOG_TRY(database.alter(view.topic, {.settings = {{"view", query}}}));
+    DLOG_TRY(database.alter(view.topic, {.settings = view_settings(database, query)}));
     return record_columns(database, name);
 }
 
-Done rename_view_column(Database& database, const contract::TopicPtr& view,
+/// The query stays, and the record of its columns gets the new name.
+Done rename_view_column(Database& database, const contract::TopicPtr& topic,
                         const parser::RenameColumn& rename) {
     const auto& [from, to] = rename;
-    DLOG_TRY_ASSIGN(const auto before, columns_of_relation(database, view->name));
-    if (std::ranges::count(before, from) == 0)
+    DLOG_TRY(check_authorship(database, *topic));
+    if (recorded_columns(*topic).empty()) DLOG_TRY(record_columns(database, topic->name));
+    DLOG_TRY(record_dependents(database, topic->name));
+    DLOG_TRY_ASSIGN(Table view, read_table(database, topic->name));
+    if (recorded_columns(*view.topic).empty())
+        return reject("the view " + quoted(view.name) + " has too many columns to rename one");
+    schema::ViewColumns record = view.topic->view_columns;
+    const auto column = std::ranges::find(record.columns, from, &contract::Field::name);
+    if (column == record.columns.end())
         return fail(sqlstate::kUndefinedColumn, "column " + quoted(from) + " does not exist");
-    if (std::ranges::count(before, to) > 0)
+    if (std::ranges::contains(record.columns, to, &contract::Field::name))
         return fail(sqlstate::kDuplicateColumn, "column " + quoted(to) + " of relation " +
-                                                    quoted(view->name) + " already exists");
-    std::vector<std::string> after = before;
-    std::ranges::replace(after, from, to);
-    DLOG_TRY(
-        redefine(database, view, with_view_columns(view->view, schema::identifiers_text(after))));
-    DLOG_TRY_ASSIGN(Table renamed, read_table(database, view->name));
-    for (schema::Comment& comment : renamed.comments)
+                                                    quoted(view.name) + " already exists");
+    const std::string member = column->member();
+    column->name = to;
+    column->set_member(member);
+    for (schema::Comment& comment : view.comments)
         if (comment.kind == "column" && comment.name == from) comment.name = to;
-    DLOG_TRY(save_table(database, renamed));
-    DLOG_TRY(record_columns(database, view->name));
-    return follow_column(database, *view, before, from, to);
+    DLOG_TRY(save_table(
+        database, view,
+        {{std::string(schema::kViewColumnsSetting), schema::view_columns_text(record)}}));
+    DLOG_TRY(columns_of_relation(database, view.name));
+    return check_dependents(database, view.name);
+}
+
+/// Dependents know a renamed column by its first name, so the view's new query must give it that.
+Done keep_members(Database& database, const contract::Topic& before) {
+    DLOG_TRY_ASSIGN(const Table view, read_table(database, before.name));
+    std::vector<contract::Field> columns = view.topic->view_columns.columns;
+    const std::vector<contract::Field> old = recorded_columns(before);
+    std::vector<std::string> members;
+    for (contract::Field& column : columns) {
+        const auto same = std::ranges::find(old, column.name, &contract::Field::name);
+        std::string member = same == old.end() ? column.name : same->member();
+        const auto is_taken = [&] {
+            return std::ranges::contains(old, member, &contract::Field::member) ||
+                   std::ranges::contains(members, member);
+        };
+        while (same == old.end() && is_taken()) member += '_';
+        column.set_member(members.emplace_back(member));
+    }
+    const std::string query =
+        with_view_columns(view.topic->view, schema::identifiers_text(members));
+    Settings settings = view_settings(database, query);
+    settings.emplace(schema::kViewColumnsSetting,
+                     schema::view_columns_text(view_columns_of(query, std::move(columns))));
+    return database.alter(view.topic, {.settings = std::move(settings)});
 }
 
 /// The tables that a live query keeps beside its topic, as functions of its name.
@@ -158,24 +178,14 @@ Done rename_materialized_view(Database& database, const contract::TopicPtr& view
         return reject("cannot rename " + quoted(view->name) + " while it is a copy",
                       "Rename the original, or fail over first.");
     DLOG_TRY(check_free(database, name));
-    // The inputs change first, so that the view is no dependent of its own state table.
-    std::vector<schema::LiveInput> inputs = view->live.inputs;
-    for (schema::LiveInput& input : inputs)
-        if (input.topic == schema::state_topic_of(view->name))
-            input.topic = schema::state_topic_of(name);
-    Table table = table_of(view);
-    if (inputs != view->live.inputs)
-        DLOG_TRY(
-            save_table(database, table,
-                       {{std::string(schema::kLiveInputsSetting), schema::inputs_text(inputs)}}));
     for (const PartName name_part : kViewParts) {
         DLOG_TRY_ASSIGN(const contract::TopicPtr found, find_part(database, *view, name_part));
         DLOG_TRY(check_free(database, name_part(name)));
         if (found == nullptr) continue;
-        DLOG_TRY_ASSIGN(const StaleViews stale, follow_table(database, *found, name_part(name)));
+        DLOG_TRY(record_dependents(database, found->name));
         DLOG_TRY(database.rename(found, name_part(name)));
-        DLOG_TRY(replace_stale_views(database, stale));
     }
+    DLOG_TRY_ASSIGN(Table table, read_table(database, view->name));
     return rename_table(database, table, name);
 }
 
@@ -196,7 +206,9 @@ Done create_view(Database& database, const parser::CreateView& statement) {
     DLOG_TRY(check_query(database, with_view_columns(written, columns)));
     DLOG_TRY_ASSIGN(const std::string expanded, with_names_fixed(database, written));
     DLOG_TRY_ASSIGN(const std::string query, with_regclass_qualified(database, expanded));
-    const Settings settings = {{"view", with_view_columns(query, columns)}};
+    Settings settings = view_settings(database, with_view_columns(query, columns));
+    const bool has_new_names = existing != nullptr && has_renamed_columns(*existing);
+    if (has_new_names) settings.emplace(schema::kViewColumnsSetting, "");
     if (existing != nullptr) {
         DLOG_TRY(database.alter(existing, {.settings = settings}));
     } else {
@@ -208,6 +220,7 @@ Done create_view(Database& database, const parser::CreateView& statement) {
     DLOG_TRY(record_columns(database, name));
     if (columns.empty()) DLOG_TRY(name_computed_columns(database, name));
     if (existing == nullptr) return {};
+    if (has_new_names) DLOG_TRY(keep_members(database, *existing));
     DLOG_TRY_ASSIGN(const Table replaced, read_table(database, name));
     const auto before = recorded_columns(*existing);
     const bool keeps_columns =
@@ -215,12 +228,15 @@ Done create_view(Database& database, const parser::CreateView& statement) {
     return keeps_columns ? Done() : record_columns_above(database, name, {});
 }
 
-Done check_view_setting(Database& database, const contract::Topic& view) {
-    const auto query = schema::self_contained(view.view);
+Done check_view_setting(Database& database, const contract::TopicPtr& view) {
+    const auto query = schema::self_contained(view->view);
     if (!query || !parser::begins_query(*query))
         return fail(sqlstate::kSyntaxError, "a view must be a single SELECT");
     DLOG_TRY(check_query(database, *query));
-    return record_columns(database, view.name);
+    // The copy of a view has the names that its original was written with.
+    if (recorded_dependencies(*view) == nullptr)
+        DLOG_TRY(database.alter(view, {.settings = view_settings(database, view->view)}));
+    return record_columns(database, view->name);
 }
 
 bool has_owner_of(const contract::Topic& view, const contract::Topic& table) {
@@ -276,10 +292,10 @@ Done drop_views_of(Database& database, const std::string& table) {
         gone.pop_back();
         DLOG_TRY_ASSIGN(const auto topics, database.topics());
         for (const contract::TopicPtr& listed : topics) {
-            if (!reads(database, *listed, name, {})) continue;
-            // Another transaction may be dropping or rewriting the view.
+            if (!reads(database, *listed, name)) continue;
+            // Another transaction may be dropping or replacing the view.
             DLOG_TRY_ASSIGN(const contract::TopicPtr view, database.lock(listed->name));
-            if (view == nullptr || !reads(database, *view, name, {})) continue;
+            if (view == nullptr || !reads(database, *view, name)) continue;
             const bool is_only_a_view = view->is_live() || view->fields.empty();
             if (!is_only_a_view || !drop_view(database, view)) continue;
             database.notice("drop cascades to " + name_of(view_kind_of(*view)) + ' ' + view->name);
@@ -293,7 +309,6 @@ Done check_no_view(Database& database, const std::string& table, const std::stri
     DLOG_TRY_ASSIGN(const auto topics, database.topics());
     for (const contract::TopicPtr& topic : topics) {
         if (!reads(database, *topic, table, column)) continue;
-        if (!column.empty() && !resolves_to_column(database, *topic, table, column)) continue;
         const std::string part = column.empty() ? "" : "column " + quoted(column) + " of ";
         return fail(
             sqlstate::kDependentObjectsStillExist,
@@ -310,9 +325,9 @@ Done check_no_materialized_view(Database& database, const std::string& table,
                                 const std::string& column) {
     DLOG_TRY_ASSIGN(const auto topics, database.topics());
     for (const contract::TopicPtr& view : topics) {
-        if (!view->is_materialized() || !reads(database, *view, table, {})) continue;
+        if (!view->is_materialized() || !reads(database, *view, table)) continue;
         const auto passes_column = [&](const contract::TopicPtr& stored) {
-            return !stored->view.empty() && reads(database, *view, stored->name, {}) &&
+            return !stored->view.empty() && reads(database, *view, stored->name) &&
                    reads(database, *stored, table, column);
         };
         if (reads(database, *view, table, column) || std::ranges::any_of(topics, passes_column))

@@ -11,8 +11,9 @@
 namespace dlog::ddl {
 
 [[nodiscard]] Done create_view(Database& database, const parser::CreateView& statement);
-/// Runs the checks of CREATE VIEW on a query that was given as a setting, and records its columns.
-[[nodiscard]] Done check_view_setting(Database& database, const contract::Topic& view);
+/// Runs the checks of CREATE VIEW on a query that was given as a setting, and records its columns
+/// and dependencies.
+[[nodiscard]] Done check_view_setting(Database& database, const contract::TopicPtr& view);
 /// For a temporary view, the engine runs `text`, the whole statement, directly.
 [[nodiscard]] Done alter_view(Database& database, const parser::Alter& alter,
                               const std::string& text);

@@ -69,6 +69,8 @@ struct RelationSource {
     Texts reads = {};
     std::string qualified_view = {};
     Texts options = {};  ///< see `Relation::options`
+    /// The topic as it is stored, if `topic` has other names in its SQL.
+    contract::TopicPtr stored = nullptr;
 };
 
 struct Attribute {

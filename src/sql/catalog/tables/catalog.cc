@@ -80,13 +80,18 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
         auto& log = LogTransaction::of(context, catalog);
         const auto clause = lookup.GetAtClause();
         const auto at = clause ? point_of(context, *clause) : as_of(context);
-        const std::string& table = lookup.GetEntryName();
-        const auto topic = at ? log.find_at(table, *at) : log.find(table);
+        const auto find = [&](const std::string& name) {
+            return at ? log.find_at(name, *at) : log.find(name);
+        };
+        const auto topic = find(lookup.GetEntryName());
         if (!topic || !topic->object.empty()) return nullptr;
         // Binding keeps a statement in its database, but a macro can compute a table's name.
         if (!topic->name.starts_with(names::database_topic(log.log().database()))) return nullptr;
-        if (!topic->view.empty() && columns_ == Columns::kDeclared)
-            if (auto* const view = log.view(*topic, [&] { return make_view(*topic); })) return view;
+        if (!topic->view.empty() && columns_ == Columns::kDeclared) {
+            const contract::TopicPtr present = with_present_names(topic, find);
+            if (auto* const view = log.view(*present, [&] { return make_view(*present); }))
+                return view;
+        }
         // The session is not null here: a connection without a session finds no topics.
         const auto session = SessionState::of(context);
         return &log.keep(session->tables.find(topic, columns_, session->has_plain_names, [&] {

@@ -6,6 +6,7 @@
 
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
+#include "tables/transaction.h"
 #include "translate/column_names.h"
 #include "translate/parsing.h"
 
@@ -33,6 +34,11 @@ duckdb::unique_ptr<duckdb::SelectStatement> parse_view(const std::string& text) 
 }
 
 }  // namespace
+
+FindTopic topics_of(duckdb::ClientContext& context) {
+    return
+        [&context](const std::string& name) { return value_or_raise(log_of(context).find(name)); };
+}
 
 ParsedView::ParsedView(const contract::Topic& view)
     : name(view.name),

@@ -18,8 +18,12 @@
 #include "duck/duckdb.h"
 #include "schema/authors.h"
 #include "translate/postgres_sql.h"
+#include "translate/scopes/present_names.h"
 
 namespace dlog::duck {
+
+/// Finds the topics that the session's statements see now.
+FindTopic topics_of(duckdb::ClientContext& context);
 
 /// Returns the query for the view's catalog entry, or null if its text is not one SELECT. Throws
 /// if parsing it would take too long.

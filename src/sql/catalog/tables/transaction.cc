@@ -38,7 +38,7 @@ void name_author(std::vector<contract::NewRecord>& records, duckdb::ClientContex
 bool reads_alike(const contract::Topic& one, const contract::Topic& other) {
     const auto parts = [](const contract::Topic& topic) {
         return std::tie(topic.id, topic.name, topic.fields, topic.model, topic.view,
-                        topic.start_offsets);
+                        topic.dependencies, topic.view_columns, topic.start_offsets);
     };
     return parts(one) == parts(other);
 }

@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "base/result.h"
-#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "commands/index_checks.h"
 #include "commands/search_index_ddl.h"
@@ -31,6 +30,7 @@
 #include "session/transaction_block.h"
 #include "tables/authors.h"
 #include "tables/column_origins.h"
+#include "tables/stored_view.h"
 #include "tables/table_expressions.h"
 #include "tables/written_rows.h"
 #include "translate/dependencies.h"
@@ -209,27 +209,19 @@ class SessionDatabase : public ddl::Database {
                                                 const std::string& column) override {
         return caught([&] { return duck::column_tokens(sql, table, column); });
     }
-    bool view_refers_to(const contract::Topic& view, const std::string& table,
-                        const std::string& column) override {
-        // A view that cannot be parsed reads nothing, and must not block other users' statements.
-        return caught([&] { return duck::view_refers_to(view, table, column); }).value_or(false) &&
-               caught([&] { return may_view_read(context_, view, table); }).value_or(true);
+    std::vector<schema::Dependency> dependencies_in(const std::string& query) override {
+        // After a failure, the next call reports the error.
+        return in_transaction([&] { return duck::dependencies_in(context_, query); })
+            .value_or(std::vector<schema::Dependency>());
     }
-    Done replace_view_query(const TopicPtr& view, const std::string& query) override {
-        return caught(
-            [&] { session_.handlers().replace_view_query(session_, *this, view, query); });
+    bool may_read(const contract::Topic& view, const std::string& table) override {
+        return caught([&] { return may_view_read(context_, view, table); }).value_or(true);
+    }
+    Done check_present_names(const TopicPtr& topic) override {
+        return in_transaction([&] { (void)with_present_names(topic, topics_of(context_)); });
     }
     Result<std::string> resolved_query(const std::string& query) override {
         return caught([&] { return resolve_view_query(context_, query).text; });
-    }
-    std::set<std::string> used_columns(const std::string& query, const std::string& table,
-                                       const std::vector<std::string>& columns) override {
-        auto resolved = caught([&] { return resolve_view_query(context_, query, table, columns); });
-        if (!resolved) return {columns.begin(), columns.end()};
-        std::set<std::string>& used = resolved->columns[table];
-        for (const std::string& column : columns)
-            if (!resolved->is_complete && mentions(query, column)) used.insert(column);
-        return used;
     }
     Done check_index(const contract::Topic& topic, schema::Index& index) override {
         DLOG_TRY(in_transaction([&] { duck::check_index(context_, topic, index); }));

@@ -82,8 +82,7 @@ namespace {
 
 StatementHandlers statement_handlers(std::span<const contract::EngineFeature> features) {
     StatementHandlers handlers{.reset_limits = reset_expansion_limit,
-                               .for_own = prepare_own_statement,
-                               .replace_view_query = replace_view_query};
+                               .for_own = prepare_own_statement};
     for (const auto& feature : features)
         if (feature.add_statements != nullptr) feature.add_statements(handlers);
     return handlers;

@@ -478,11 +478,9 @@ duckdb::unique_ptr<duckdb::FunctionData> reject_clause(
 
 }  // namespace
 
-bool read_row_locks(ClientContext& context, duckdb::SQLStatement& statement,
+void read_row_locks(ClientContext& context, duckdb::SQLStatement& statement,
                     std::vector<std::string>& unlocked) {
-    if (!statement.query.contains(parser::kLockClauseFunction)) return false;
     context.RunFunctionInTransaction([&] { ClauseReader(context, unlocked).visit(statement); });
-    return true;
 }
 
 void place_row_locks(ClientContext& context, duckdb::unique_ptr<duckdb::LogicalOperator>& plan,

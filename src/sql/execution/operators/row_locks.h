@@ -1,6 +1,6 @@
 /// SELECT ... FOR UPDATE and the other locking clauses: locks the rows that a query returns. DuckDB
-/// has no such clause, so `parser::mark_lock_clauses` writes each as a call. The two steps below
-/// carry these to the plan.
+/// has no such clause, so `mark_lock_clauses` adds each to its SELECT as a call. The two steps
+/// below carry these to the plan.
 #pragma once
 
 #include <span>
@@ -12,10 +12,9 @@
 namespace dlog::duck {
 
 /// Replaces those calls by sort keys that carry the offsets and keys of the rows to lock. Unlike
-/// columns, sort keys do not change a query's output. Returns whether there may be a clause, and
-/// throws if one is not allowed. `unlocked` gets the tables that need row ids before their rows can
-/// be locked.
-bool read_row_locks(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
+/// columns, sort keys do not change a query's output. Throws if a clause is not allowed. `unlocked`
+/// gets the tables that need row ids before their rows can be locked.
+void read_row_locks(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
                     std::vector<std::string>& unlocked);
 
 /// If the operator is a sort on those keys, or a LIMIT over such a sort, replaces the keys by a

@@ -1,19 +1,27 @@
 #include "session/known_relations.h"
 
+#include <algorithm>
 #include <array>
+#include <set>
 #include <utility>
 
 #include <duckdb/catalog/catalog_entry/view_catalog_entry.hpp>
 
 #include "base/ascii.h"
+#include "base/sql_words.h"
 #include "ddl/recorded_columns.h"
 #include "duck/errors.h"
 #include "pgcatalog/catalog.h"
 #include "pgcatalog/engine/session_catalog.h"
+#include "tables/catalog.h"
 #include "tables/time_travel.h"
 #include "tables/transaction.h"
 #include "translate/parsing.h"
 #include "translate/postgres_sql.h"
+#include "translate/scopes/object_names.h"
+#include "translate/scopes/present_names.h"
+#include "translate/scopes/stored_text.h"
+#include "translate/statement_rules.h"
 
 namespace dlog::duck {
 namespace {
@@ -94,9 +102,7 @@ FindRelation relations_of(duckdb::ClientContext& context, bool is_stored) {
     };
 }
 
-ResolvedQuery resolve_view_query(duckdb::ClientContext& context, const std::string& query,
-                                 const std::string& table,
-                                 const std::vector<std::string>& columns) {
+ResolvedQuery resolve_view_query(duckdb::ClientContext& context, const std::string& query) {
     check_parse_cost(query);
     const PostgresSql sql(query);
     duckdb::Parser parser;
@@ -104,12 +110,52 @@ ResolvedQuery resolve_view_query(duckdb::ClientContext& context, const std::stri
     if (parser.statements.size() != 1) reject("a view must be a single SELECT");
     duckdb::SQLStatement& statement = *parser.statements[0];
     statement.query = sql.located_text(statement);
-    const FindRelation find = relations_of(context, true);
-    return resolve_for_storing(statement, [&](const auto& ref, const std::string& name) {
-        auto known = find(ref, name);
-        if (known && known->is_topic && known->name == table) known->columns = columns;
-        return known;
-    });
+    return resolve_for_storing(statement, relations_of(context, true));
+}
+
+std::vector<schema::Dependency> dependencies_in(duckdb::ClientContext& context,
+                                                const std::string& query) {
+    ResolvedQuery resolved{.text = {}, .columns = {}, .is_complete = false};
+    try {
+        resolved = resolve_view_query(context, query);
+    } catch (const std::exception&) {
+        // The names of a function's parameters, for example, are unknown here.
+        if (context.IsInterrupted()) throw;
+    }
+    const std::set<std::string> words = identifiers_in(query);
+    contract::Log& log = log_of(context);
+    std::vector<schema::Dependency> objects;
+    std::set<std::string> seen;
+    for (const names::Reference& each : find_references(query).references) {
+        const auto written = written_name(each);
+        const bool is_table =
+            each.kind == names::Kind::kRelation && each.form < names::Reference::Form::kRawLiteral;
+        if (!written || each.form == names::Reference::Form::kColumn ||
+            (each.kind == names::Kind::kFunction &&
+             is_builtin_entry(context, duckdb::CatalogType::MACRO_ENTRY, each.parts.back())) ||
+            pgcatalog::find_system_relation("pg_catalog", *written) != nullptr)
+            continue;
+        const bool is_local = each.form == names::Reference::Form::kRegclass;
+        const contract::TopicPtr topic =
+            log.find((is_local ? names::database_topic(log.database()) : "") + *written)
+                .value_or(nullptr);
+        if (topic == nullptr && !is_table) continue;
+        if (seen.insert(*written).second)
+            objects.push_back({*written, topic ? topic->name : *written});
+        schema::Dependency& object =
+            *std::ranges::find(objects, *written, &schema::Dependency::written);
+        const bool has_own_columns = std::ranges::contains(each.parts, LogCatalog::kRecordsSchema);
+        if (topic == nullptr || !is_table || has_own_columns || !object.columns.empty()) continue;
+        for (const contract::Field& column : ddl::visible_columns(*topic)) {
+            object.is_approximate = !resolved.is_complete;
+            if (resolved.columns[topic->name].contains(column.name) ||
+                (object.is_approximate && words.contains(lower_ascii(column.name))))
+                object.columns.push_back({column.name, column.member()});
+        }
+        if (resolved.columns[topic->name].contains(kRowFields))
+            object.columns.push_back({kRowFields, kRowFields});
+    }
+    return objects;
 }
 
 }  // namespace dlog::duck

@@ -17,9 +17,10 @@
 #include "session/statement.h"
 #include "session/transaction_block.h"
 #include "statements/parser/error_positions.h"
-#include "statements/parser/lock_clauses.h"
 #include "statements/parser/parser.h"
+#include "statements/parser/placeholders.h"
 #include "translate/expansion_limit.h"
+#include "translate/parameter_types.h"
 #include "translate/parsing.h"
 #include "translate/statement_rules.h"
 
@@ -43,7 +44,8 @@ duckdb::unique_ptr<duckdb::CallStatement> parse_call(duckdb::ClientContext& cont
         std::move(parser.statements[0]));
     // DuckDB parses some function names as operators, as in CALL ifnull(1, 2).
     if (call->function->GetExpressionClass() != duckdb::ExpressionClass::FUNCTION) return nullptr;
-    call->query = text;
+    call->query = with_quotes_of(call->query, text);
+    cast_parameters(*call, sql.parameter_types);
     if (sql.names) sql.names->bind(*call);
     const std::string& schema = call->function->Cast<duckdb::FunctionExpression>().schema;
     if (!schema.empty() && schema != DEFAULT_SCHEMA && schema != "pg_catalog") return nullptr;
@@ -105,11 +107,14 @@ DuckSession::~DuckSession() {
     state_->block = nullptr;
 }
 
-Result<std::unique_ptr<contract::Statement>> DuckSession::prepare(std::string_view text) {
+Result<std::unique_ptr<contract::Statement>> DuckSession::prepare(
+    std::string_view text, std::span<const std::string> parameter_types) {
     // A cancel request that arrived after the previous statement ended must not affect this one.
     context().ClearInterrupt();
     const auto create_type = parser::guarded_create_type(text);
-    return prepare_bound(context(), create_type ? *create_type : text,
+    return prepare_bound(context(),
+                         {.text = std::string(create_type ? *create_type : text),
+                          .parameter_types = {parameter_types.begin(), parameter_types.end()}},
                          {.prepare = [this](const ClientSql& sql) { return prepare_once(sql); },
                           .expect_no_failure = [this] { expect_no_failure(); },
                           .note_failure = [this] { note_failure(); }});
@@ -121,9 +126,7 @@ Result<std::unique_ptr<contract::Statement>> DuckSession::prepare_once(const Cli
         if (auto control = prepare_transaction_statement(*this, text, written.names.get()))
             return control;
         if (!state_->statement.is_running) block_->expire_definitions();
-        // Rewrite first, because DuckDB's parser would reject or misread the original text.
-        const ClientSql sql{value_or_raise(parser::mark_lock_clauses(normalized(text))),
-                            written.names};
+        const ClientSql sql = written.with_text(parser::with_defaults_blanked(normalized(text)));
         reject_long_numbers(sql.text);
         handlers_.reset_limits(context());
         auto own = parser::parse(sql.text, sql.names.get());

@@ -39,9 +39,6 @@ struct StatementHandlers {
     /// Tried in order for a CALL, which is parsed once for all handlers.
     std::vector<Prepared (*)(DuckSession&, const duckdb::CallStatement&, const ClientSql& sql)>
         for_call = {};
-    /// Implements `ddl::Database::replace_view_query`. Throws.
-    void (*replace_view_query)(DuckSession&, ddl::Database&, const contract::TopicPtr& view,
-                               const std::string& query);
     /// These two are null in a build without the graphs feature.
     std::string (*rewrite_property_graph)(const std::string& definition) = nullptr;
     ReadTriplePattern read_triple_pattern = nullptr;
@@ -55,7 +52,8 @@ class DuckSession : public contract::Session {
                 std::string_view user);
     ~DuckSession() override;
 
-    contract::Result<std::unique_ptr<contract::Statement>> prepare(std::string_view text) override;
+    contract::Result<std::unique_ptr<contract::Statement>> prepare(
+        std::string_view text, std::span<const std::string> parameter_types = {}) override;
     contract::TransactionState transaction() const override;
     void interrupt() override;
     /// Defined in client_functions.cc.

@@ -5,6 +5,7 @@
 
 #include <duckdb/common/type_visitor.hpp>
 
+#include "base/joined.h"
 #include "base/sqlstate.h"
 #include "columnstore/result_file.h"
 #include "ddl/rewrites.h"
@@ -32,13 +33,16 @@
 #include "session/session.h"
 #include "session/short_inserts.h"
 #include "session/transaction_block.h"
+#include "statements/parser/lock_clauses.h"
 #include "tables/catalog.h"
 #include "tables/char_padding.h"
 #include "tables/misfit_counts.h"
 #include "tables/written_rows.h"
 #include "translate/column_names.h"
 #include "translate/expansion_limit.h"
+#include "translate/lock_markers.h"
 #include "translate/operand_types.h"
+#include "translate/parameter_types.h"
 #include "translate/parsing.h"
 #include "translate/postgres_sql.h"
 #include "translate/statement_rules.h"
@@ -227,6 +231,12 @@ duckdb::Value some_value(const duckdb::LogicalType& type) {
     return fits ? value : duckdb::Value(type);
 }
 
+duckdb::SQLStatement& only_statement(duckdb::Parser& parser) {
+    if (parser.statements.size() != 1)
+        raise(sqlstate::kSyntaxError, "cannot prepare more than one statement at a time");
+    return *parser.statements[0];
+}
+
 bool is_same_column(const contract::Column& first, const contract::Column& second) {
     return first.name == second.name && first.type == second.type &&
            first.is_list == second.is_list;
@@ -234,60 +244,67 @@ bool is_same_column(const contract::Column& first, const contract::Column& secon
 
 }  // namespace
 
-DuckStatement::DuckStatement(DuckSession& session) : session_(session) {}
+DuckStatement::DuckStatement(DuckSession& session, ClientSql sql)
+    : session_(session), sql_(std::move(sql)) {}
 DuckStatement::~DuckStatement() = default;
 
 std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session,
                                                       const ClientSql& written, Author author) {
-    const std::string& text = written.text;
-    auto& context = session.context();
-    duckdb::Parser parser(context.GetParserOptions());
-    const PostgresSql sql(text);
-    parse_with_keyword_retry(parser, author == Author::kUser ? sql.for_parser() : text);
-    const auto only = [&]() -> duckdb::SQLStatement& {
-        if (parser.statements.size() != 1)
-            raise(sqlstate::kSyntaxError, "cannot prepare more than one statement at a time");
-        return *parser.statements[0];
-    };
-    const bool is_transaction = only().type == StatementType::TRANSACTION_STATEMENT;
-    if (!is_transaction) session.expect_no_failure();
-    check_kind(only());
-
-    std::unique_ptr<DuckStatement> statement(new DuckStatement(session));
-    statement->text_ = text;
-    statement->names_ = written.names;
-    statement->tag_ = tag_of(*parser.statements[0]);
-    if (author == Author::kUser) only().query = sql.located_text(only());
-    resolve_names(context, *parser.statements[0],
-                  author == Author::kUser ? SqlOrigin::kClient : SqlOrigin::kEngine,
-                  written.names.get());
-    if (author == Author::kUser) sql.translate(*parser.statements[0]);
-    if (!is_transaction) {
-        check_temporary_objects(context, *parser.statements[0]);
-        // Some PRAGMAs become a SELECT.
-        context.PreprocessStatements(parser.statements);
-        check_kind(only());
+    std::unique_ptr<DuckStatement> statement(new DuckStatement(session, written));
+    duckdb::Parser parser(session.context().GetParserOptions());
+    if (author == Author::kEngine) {
+        parse_with_keyword_retry(parser, written.text);
+        statement->analyze(parser, nullptr);
+        return statement;
     }
-    statement->parsed_ = std::move(parser.statements[0]);
-    resolve_conflict_constraint(context, *statement->parsed_);
-    resolve_overriding(context, *statement->parsed_);
-    statement->has_locking_clause_ =
-        read_row_locks(context, *statement->parsed_, statement->unlocked_tables_);
-    if (!is_transaction && statement->describe_lookup()) return statement;
-    if (text.contains('\'')) infer_literal_types(*statement->parsed_);
-    if (may_have_windows(text)) statement->window_ = expand_windows(context, *statement->parsed_);
-    if (statement->parsed_->type == StatementType::INSERT_STATEMENT)
-        name_all_columns(context, statement->parsed_->Cast<duckdb::InsertStatement>());
-    if (!is_transaction) statement->plan();
-    declare_parameters(statement->parameters_, *statement->parsed_);
-    if (!statement->has_locking_clause_ &&
-        columns_without_length(statement->columns_, statement->column_types_).empty()) {
-        statement->plan_key_ = text + '\0' + (written.names ? written.names->fingerprint() : "");
-        statement->direct_ =
-            recognize_select({statement->plan_key_, *statement->parsed_,
-                              statement->parameter_types_, statement->column_types_});
+    const PostgresSql sql(written.text);
+    const auto unlocked = value_or_raise(parser::with_lock_clauses_blanked(sql.for_parser()));
+    parse_with_keyword_retry(parser, unlocked ? *unlocked : sql.for_parser());
+    const std::string located = only_statement(parser).query =
+        sql.located_text(only_statement(parser));
+    statement->has_locking_clause_ = unlocked.has_value();
+    try {
+        statement->analyze(parser, &sql);
+    } catch (const std::exception& thrown) {
+        if (located.size() == sql.for_parser().size()) throw;
+        raise_without_quotes(duckdb::ErrorData(thrown), located, sql.for_parser());
     }
     return statement;
+}
+
+void DuckStatement::analyze(duckdb::Parser& parser, const PostgresSql* sql) {
+    auto& context = session_.context();
+    duckdb::SQLStatement& tree = only_statement(parser);
+    const bool is_transaction = tree.type == StatementType::TRANSACTION_STATEMENT;
+    if (!is_transaction) session_.expect_no_failure();
+    check_kind(tree);
+    tag_ = tag_of(tree);
+    if (has_locking_clause_) mark_lock_clauses(tree);
+    cast_parameters(tree, sql_.parameter_types);
+    resolve_names(context, tree, sql != nullptr ? SqlOrigin::kClient : SqlOrigin::kEngine,
+                  sql_.names.get());
+    if (sql != nullptr) sql->translate(tree);
+    if (!is_transaction) {
+        check_temporary_objects(context, tree);
+        // Some PRAGMAs become a SELECT.
+        context.PreprocessStatements(parser.statements);
+        check_kind(only_statement(parser));
+    }
+    parsed_ = std::move(parser.statements[0]);
+    resolve_conflict_constraint(context, *parsed_);
+    resolve_overriding(context, *parsed_);
+    if (has_locking_clause_) read_row_locks(context, *parsed_, unlocked_tables_);
+    if (!is_transaction && describe_lookup()) return;
+    if (sql_.text.contains('\'')) infer_literal_types(*parsed_);
+    if (may_have_windows(sql_.text)) window_ = expand_windows(context, *parsed_);
+    if (parsed_->type == StatementType::INSERT_STATEMENT)
+        name_all_columns(context, parsed_->Cast<duckdb::InsertStatement>());
+    if (!is_transaction) plan();
+    declare_parameters(parameters_, *parsed_);
+    if (has_locking_clause_ || !columns_without_length(columns_, column_types_).empty()) return;
+    plan_key_ = sql_.text + '\0' + joined(sql_.parameter_types) + '\0' +
+                (sql_.names ? sql_.names->fingerprint() : "");
+    direct_ = recognize_select({plan_key_, *parsed_, parameter_types_, column_types_});
 }
 
 bool DuckStatement::describe_lookup() {
@@ -447,7 +464,7 @@ Result<std::unique_ptr<contract::Rows>> DuckStatement::guarded(const Start& star
         return start();
     } catch (const std::exception& thrown) {
         session_.note_failure();
-        return std::unexpected(error_from(duckdb::ErrorData(thrown), text_));
+        return std::unexpected(error_from(duckdb::ErrorData(thrown), sql_.text));
     }
 }
 
@@ -481,7 +498,7 @@ std::unique_ptr<RunningQuery> DuckStatement::start_query(
         reject("cannot lock rows of \"" + unlocked_tables_[0] + "\" here: it has no PRIMARY KEY",
                "Run ALTER TABLE ... SET WITH ROWID first.");
     }
-    auto running = std::make_unique<RunningQuery>(session_, query(read(values)), text_);
+    auto running = std::make_unique<RunningQuery>(session_, query(read(values)), sql_.text);
     session_.block().end_query();
     return running;
 }
@@ -536,7 +553,7 @@ std::unique_ptr<contract::Rows> DuckStatement::start(
 void DuckStatement::add_row_ids(std::string_view whole) {
     auto& context = session_.context();
     std::vector<std::string> tables = unlocked_tables_;
-    if (auto target = target_needing_row_ids(context, *parsed_, whole == text_))
+    if (auto target = target_needing_row_ids(context, *parsed_, whole == sql_.text))
         tables.push_back(*std::move(target));
     for (const std::string& table : tables) {
         const contract::TopicPtr topic = value_or_raise(log_of(context).find(table));
@@ -552,7 +569,7 @@ std::unique_ptr<contract::Rows> DuckStatement::start_with_row_ids(
     const auto kind = has_locking_clause_ ? StatementKind::kLocking : StatementKind::kComposite;
     run_in_block(session_, kind, [&] {
         rows.reset();
-        add_row_ids(text_);
+        add_row_ids(sql_.text);
         // Only a new parse tree locks the rows of the tables that had no ids.
         const auto again = unlocked_tables_.empty() ? nullptr : prepared_again();
         if (again && !again->unlocked_tables_.empty())
@@ -578,7 +595,7 @@ std::unique_ptr<contract::Rows> DuckStatement::start_with(
     padding.reset();
     if (result->properties.return_type == duckdb::StatementReturnType::QUERY_RESULT) {
         return std::make_unique<DuckRows>(
-            std::make_unique<RunningQuery>(session_, std::move(result), text_), shown_types_,
+            std::make_unique<RunningQuery>(session_, std::move(result), sql_.text), shown_types_,
             columns_);
     }
     std::uint64_t affected = 0;
@@ -675,7 +692,7 @@ void DuckStatement::expect_same_columns() {
 }
 
 std::unique_ptr<DuckStatement> DuckStatement::prepared_again() {
-    auto again = prepare(session_, ClientSql{text_, names_});
+    auto again = prepare(session_, sql_);
     if (!std::ranges::equal(again->columns_, columns_, is_same_column))
         // PostgreSQL's exact message: drivers match it and prepare the statement again.
         raise(sqlstate::kFeatureNotSupported, "cached plan must not change result type",

@@ -18,6 +18,7 @@ namespace dlog::duck {
 
 class DirectStatement;
 class DuckSession;
+class PostgresSql;
 class RunningQuery;
 
 /// The result of a statement that returns no rows.
@@ -71,8 +72,11 @@ class DuckStatement : public contract::Statement {
     std::optional<Window> take_window() { return std::move(window_); }
 
   private:
-    explicit DuckStatement(DuckSession& session);
+    DuckStatement(DuckSession& session, ClientSql sql);
 
+    /// Gives the parser's only statement PostgreSQL's meaning, and describes it. `sql` is null for
+    /// the engine's own statements.
+    void analyze(duckdb::Parser& parser, const PostgresSql* sql);
     /// Describes the statement if it is a `DirectLookup`. Returns false for any other.
     bool describe_lookup();
     void plan();
@@ -115,8 +119,7 @@ class DuckStatement : public contract::Statement {
     std::set<std::string> parameters_of(duckdb::LogicalTypeId type) const;
 
     DuckSession& session_;
-    std::string text_;
-    std::shared_ptr<ClientNames> names_;
+    ClientSql sql_;
     /// Identifies the statement among those of the session, for `direct_`.
     std::string plan_key_;
     duckdb::unique_ptr<duckdb::SQLStatement> parsed_;

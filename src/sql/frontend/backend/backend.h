@@ -213,10 +213,12 @@ class Backend {
     [[nodiscard]] contract::Result<PreparedPtr> find_statement(Turn& turn, std::string_view name);
 
     // In statements.cc: classifying and preparing statement text.
+    /// The parameters have the type OIDs `types`, or those that the PREPARE `command` declares.
     [[nodiscard]] contract::Result<PreparedPtr> prepare(Turn& turn, std::string_view text,
-                                                        std::span<const std::int32_t> types);
+                                                        std::span<const std::int32_t> types,
+                                                        std::string_view command = {});
     [[nodiscard]] Done prepare_copy(Turn& turn, Prepared& prepared,
-                                    std::span<const std::int32_t> types);
+                                    std::span<const std::string> types);
     [[nodiscard]] contract::Result<bool> prepare_locally(Turn& turn, Prepared& prepared);
     [[nodiscard]] std::shared_ptr<contract::Statement> forget_statement(std::string_view text);
     [[nodiscard]] contract::Result<std::shared_ptr<contract::Statement>> prepare_statement(

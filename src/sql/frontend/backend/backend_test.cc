@@ -89,7 +89,7 @@ TEST_CASE("a prepared statement runs with its parameters, in text and in binary"
                        .sync()) == Lines{"1", "t 23", "T text:25", "2", "D 7", "C SELECT 1", "2",
                                          "T text:25", "D 256", "C SELECT 1", "2", "D null",
                                          "C SELECT 1", "Z I"});
-    CHECK(std::ranges::count(talk.state.prepared, "SELECT echo CAST($1 AS INTEGER)") > 0);
+    CHECK(std::ranges::count(talk.state.prepared, "SELECT echo $1; INTEGER") > 0);
     // Several statements before a Sync are one transaction.
     CHECK(talk.state.prepared.back() == "COMMIT");
     CHECK(talk.say(Says().close('S', "s").bind("", "s", {"7"}).sync()) ==
@@ -368,7 +368,7 @@ TEST_CASE("a statement that SQL prepares runs with the values that EXECUTE selec
     CHECK(talk.query("EXECUTE s (series 1)") == Lines{"E 26000", "Z I"});
     CHECK(talk.query("PREPARE t (INTEGER, DECIMAL(9, 2)) AS SELECT echo $2") ==
           Lines{"C PREPARE", "Z I"});
-    CHECK(talk.state.prepared.back() == "SELECT echo CAST($2 AS DECIMAL(9, 2))");
+    CHECK(talk.state.prepared.back() == "SELECT echo $2; INTEGER; DECIMAL(9, 2)");
     CHECK(talk.query("PREPARE u AS PREPARE v AS SELECT types") == Lines{"E 42601", "Z I"});
 }
 

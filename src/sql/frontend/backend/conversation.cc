@@ -10,7 +10,6 @@
 #include "backend/api_conversation.h"
 #include "backend/backend.h"
 #include "backend/body_writer.h"
-#include "backend/dialect.h"
 #include "backend/http_handlers.h"
 #include "backend/node_statements.h"
 #include "base/assert.h"
@@ -152,7 +151,7 @@ class HttpConversation final : public Conversation {
             DLOG_TRY(run_setting(session, "SET time_travel_by = record_time"));
         if (request_.at != kNoTimestamp) DLOG_TRY(set_time_travel(session, request_.at));
         NodeStatements::begin_statement(session, request_.text);
-        DLOG_TRY_ASSIGN(statement_, prepare_client_sql(session, std::exchange(request_.text, {})));
+        DLOG_TRY_ASSIGN(statement_, session.prepare(std::exchange(request_.text, {})));
         const auto file = file_format_of(request_);
         DLOG_TRY_ASSIGN(rows_, file ? statement_->run_as_file(*file, {}) : statement_->run({}));
         return {};

@@ -20,7 +20,7 @@ namespace {
 class EmptyEngine final : public contract::Session {
   public:
     [[nodiscard]] contract::Result<std::unique_ptr<contract::Statement>> prepare(
-        std::string_view /*text*/) override {
+        std::string_view /*text*/, std::span<const std::string> /*parameter_types*/) override {
         return unexpected(contract::Error{.sqlstate = "42601", .message = "no", .position = 1});
     }
     [[nodiscard]] contract::TransactionState transaction() const override {

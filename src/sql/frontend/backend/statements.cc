@@ -4,16 +4,15 @@
 #include <utility>
 
 #include "backend/backend.h"
-#include "backend/dialect.h"
 #include "backend/local_statement.h"
 #include "backend/values.h"
-#include "base/parse_number.h"
 #include "base/result.h"
 #include "base/sql_lexer.h"
 #include "base/sql_normal_form.h"
 #include "base/sqlstate.h"
 #include "base/utf8.h"
 #include "contract/cluster_time.h"
+#include "pgtypes/types.h"
 
 namespace dlog::backend {
 
@@ -29,8 +28,8 @@ contract::Error no_syntax(std::string message, std::string hint) {
 }
 
 /// Reads a type list up to its closing parenthesis. Types such as DECIMAL(18, 2) nest parentheses.
-std::vector<std::string_view> read_types(SqlLexer& lexer) {
-    std::vector<std::string_view> types;
+std::vector<std::string> read_types(SqlLexer& lexer) {
+    std::vector<std::string> types;
     const char* start = nullptr;
     for (int depth = 0; depth >= 0;) {
         const SqlToken token = lexer.next();
@@ -45,21 +44,26 @@ std::vector<std::string_view> read_types(SqlLexer& lexer) {
     return types;
 }
 
-/// Returns `query` with a cast around each parameter that has a declared type.
-std::string with_types(std::string_view query, const std::vector<std::string_view>& types) {
-    std::string said;
-    const char* done = query.data();
-    SqlLexer lexer(query);
-    for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
-        if (token.kind != SqlToken::Kind::kParameter) continue;
-        const char* const end = token.text.data() + token.text.size();
-        const auto number = parse_prefix<std::size_t>(token.text.substr(1));
-        if (number == 0 || number > types.size()) continue;
-        said.append(done, token.text.data()).append("CAST(").append(token.text).append(" AS ");
-        said.append(types[number - 1]).append(")");
-        done = end;
-    }
-    return said.append(done, query.data() + query.size());
+/// Returns the types of `PREPARE name (type, ...)`.
+std::vector<std::string> types_in_prepare(std::string_view command) {
+    SqlLexer lexer(command);
+    (void)lexer.next();
+    (void)lexer.next();
+    return lexer.next().is_sign('(') ? read_types(lexer) : std::vector<std::string>();
+}
+
+/// Returns the SQL type of a parameter, or an empty string if the engine should infer it.
+std::string parameter_type(std::int32_t oid) {
+    const auto type = type_of(oid);
+    if (!type) return {};
+    const pgtypes::PgType& element = *pgtypes::find_type(type->oid);
+    // Without this type, the engine would ignore its trailing spaces beside a `char(n)`.
+    if (!type->is_list && element.name == "text") return "text";
+    // Drivers declare `varchar` for any type. A list of numerics would lose digits in a cast.
+    const bool is_inferred =
+        type->is_list ? type->type == contract::Type::kNumeric
+                      : type->type == contract::Type::kText && element.form <= pgtypes::Form::kChar;
+    return is_inferred ? "" : sql_name(*type);
 }
 
 /// Runs a prepared statement with arguments computed by a separate SELECT.
@@ -144,11 +148,15 @@ Backend::Done Backend::follow_settings() {
 }
 
 contract::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_view text,
-                                                        std::span<const std::int32_t> types) {
+                                                        std::span<const std::int32_t> types,
+                                                        std::string_view command) {
     auto prepared = std::make_shared<Prepared>();
     prepared->text = text;
     text = prepared->text;
     prepared->declared_types.assign(types.begin(), types.end());
+    prepared->command = command;
+    std::vector<std::string> sql_types = types_in_prepare(command);
+    std::ranges::transform(types, std::back_inserter(sql_types), parameter_type);
     prepared->made_us = contract::cluster_time_us();
     may_have_temporary_ = may_have_temporary_ || creates_temporary(SqlLexer(text));
     const SqlToken first = SqlLexer(text).next();
@@ -162,14 +170,14 @@ contract::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_
         if (prepared->copy && prepared->copy->is_from_client) return prepared;
     }
     if (prepared->copy) {
-        DLOG_TRY(prepare_copy(turn, *prepared, types));
+        DLOG_TRY(prepare_copy(turn, *prepared, sql_types));
     } else {
         DLOG_TRY_ASSIGN(prepared->is_local, prepare_locally(turn, *prepared));
     }
     if (prepared->statement == nullptr) {
         has_engine_settings_ = has_engine_settings_ || may_change_engine_settings(first, text);
         detach_rows();
-        DLOG_TRY_ASSIGN(prepared->statement, prepare_client_sql(turn.session, text, types));
+        DLOG_TRY_ASSIGN(prepared->statement, turn.session.prepare(text, sql_types));
     }
     // A cursor's parameters were bound when it was declared.
     if (prepared->fetch) return prepared;
@@ -184,10 +192,10 @@ contract::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_
 
 /// Prepares the query of a COPY TO STDOUT.
 Backend::Done Backend::prepare_copy(Turn& turn, Prepared& prepared,
-                                    std::span<const std::int32_t> types) {
+                                    std::span<const std::string> types) {
     detach_rows();
     const std::string selected = prepared.copy->select();
-    auto statement = prepare_client_sql(turn.session, selected, types);
+    auto statement = turn.session.prepare(selected, types);
     if (!statement) {
         contract::Error& error = statement.error();
         const std::string_view query = prepared.copy->query;
@@ -265,9 +273,8 @@ contract::Result<std::shared_ptr<contract::Statement>> Backend::prepare_statemen
     (void)lexer.next();
     const std::string name = lexer.next().value();
     SqlToken token = lexer.next();
-    std::vector<std::string_view> types;
     if (token.is_sign('(')) {
-        types = read_types(lexer);
+        (void)read_types(lexer);
         token = lexer.next();
     }
     const SqlToken start = lexer.next();
@@ -277,24 +284,20 @@ contract::Result<std::shared_ptr<contract::Statement>> Backend::prepare_statemen
             no_syntax("PREPARE requires a preparable statement", "PREPARE name AS SELECT ..."));
     }
     const std::string_view query(start.text.data(), text.data() + text.size());
-    auto prepared = prepare(turn, with_types(query, types), {});
+    auto prepared = prepare(turn, query, {}, text);
     if (!prepared) {
         std::uint32_t& position = prepared.error().position;
-        if (!types.empty()) position = 0;
         if (position > 0) position += count_characters({text.data(), query.data()});
         return unexpected(std::move(prepared).error());
     }
     if ((*prepared)->copy || (*prepared)->is_local) {
         return unexpected(no_syntax("only statements that read or write rows can be prepared", ""));
     }
-    return quiet("PREPARE",
-                 [this, name, command = std::string(text), kept = *std::move(prepared)]() -> Done {
-                     DLOG_TRY(check_new_statement(name, kept->text.size() + command.size()));
-                     auto copy = std::make_shared<Prepared>(*kept);
-                     copy->command = command;
-                     statements_.emplace(name, std::move(copy));
-                     return {};
-                 });
+    return quiet("PREPARE", [this, name, kept = *std::move(prepared)]() -> Done {
+        DLOG_TRY(check_new_statement(name, kept->text.size() + kept->command.size()));
+        statements_.emplace(name, std::make_shared<Prepared>(*kept));
+        return {};
+    });
 }
 
 /// EXECUTE name [(value, ...)]
@@ -323,7 +326,7 @@ contract::Result<std::shared_ptr<contract::Statement>> Backend::execute_statemen
     if (has_values) {
         const std::string_view list(open.text.data() + 1, last.text.data());
         detach_rows();
-        auto selection = prepare_client_sql(turn.session, "SELECT " + std::string(list));
+        auto selection = turn.session.prepare("SELECT " + std::string(list));
         if (!selection) {
             // The error position refers to generated SQL that the client has not seen.
             selection.error().position = 0;

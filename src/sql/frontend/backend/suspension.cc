@@ -92,7 +92,8 @@ contract::Result<Backend::PreparedPtr> Backend::find_statement(Turn& turn, std::
                               "prepared statement \"" + std::string(name) + "\" does not exist");
     const PreparedPtr saved = found->second;
     if (!saved->saved_description) return saved;
-    DLOG_TRY_ASSIGN(const PreparedPtr prepared, prepare(turn, saved->text, saved->declared_types));
+    DLOG_TRY_ASSIGN(const PreparedPtr prepared,
+                    prepare(turn, saved->text, saved->declared_types, saved->command));
     // The client decodes rows, and encodes parameters, by the description that it has cached.
     if (description_of(prepared->columns()) != saved->saved_description)
         return contract::fail(sqlstate::kFeatureNotSupported,
@@ -100,7 +101,6 @@ contract::Result<Backend::PreparedPtr> Backend::find_statement(Turn& turn, std::
     // A COPY points into its text, so the object cannot be copied. Nothing else refers to it yet.
     Prepared& fresh = *std::const_pointer_cast<Prepared>(prepared);
     fresh.parameters = saved->parameters;
-    fresh.command = saved->command;
     fresh.made_us = saved->made_us;
     return found->second = prepared;
 }

@@ -240,8 +240,9 @@ class TestSession final : public contract::Session {
   public:
     explicit TestSession(SharedState& state) : state_(state) {}
     [[nodiscard]] Result<std::unique_ptr<contract::Statement>> prepare(
-        std::string_view text) override {
+        std::string_view text, std::span<const std::string> parameter_types = {}) override {
         state_.prepared.emplace_back(text);
+        for (const std::string& type : parameter_types) state_.prepared.back() += "; " + type;
         for (const std::string_view start : {"SELECT", "INSERT", "BEGIN", "COMMIT", "ROLLBACK"}) {
             if (text.starts_with(start)) {
                 return std::make_unique<TestStatement>(state_, std::string(text));

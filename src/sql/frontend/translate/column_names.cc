@@ -199,11 +199,10 @@ const duckdb::vector<duckdb::unique_ptr<ParsedExpression>>* output_list_of(
     }
 }
 
-/// A parameter with a client-declared type has been rewritten as `CAST($1 AS ...)`.
-bool is_typed_parameter(const duckdb::SQLStatement& statement, const ParsedExpression& expression) {
-    const duckdb::optional_idx at = expression.GetQueryLocation();
-    return at.IsValid() && at.GetIndex() < statement.query.size() &&
-           std::string_view(statement.query).substr(at.GetIndex()).starts_with("CAST($");
+/// Whether this is a cast that `cast_parameters` has added.
+bool is_typed_parameter(const ParsedExpression& expression) {
+    return expression.GetExpressionClass() == ExpressionClass::CAST &&
+           !expression.GetQueryLocation().IsValid() && expression.HasParameter();
 }
 
 /// PostgreSQL lowercases an unquoted alias. DuckDB's parser drops the quotes, so an alias keeps its
@@ -274,7 +273,7 @@ std::vector<std::string> column_names(const duckdb::SQLStatement& statement,
         // DuckDB already names a column reference as the table spells it.
         if (expression->GetExpressionClass() == ExpressionClass::COLUMN_REF) continue;
         const auto name = column_name_of(*expression);
-        result[i] = name && !is_typed_parameter(statement, *expression) ? name->text : kNameless;
+        result[i] = name && !is_typed_parameter(*expression) ? name->text : kNameless;
         if (!name || !name->is_weak || result[i] == kNameless) continue;
         if (const auto type = postgres_name(cast_type_text(statement, expression)); !type.empty())
             result[i] = type;

@@ -1,5 +1,4 @@
-/// Finds the tables and columns that stored SQL refers to, in its parse tree. `ddl::Database`
-/// describes these functions. They throw if the SQL cannot be parsed.
+/// Finds what stored SQL refers to, in its parse tree.
 #pragma once
 
 #include <cstddef>
@@ -7,17 +6,13 @@
 #include <string>
 #include <string_view>
 
-#include "contract/log.h"
 #include "duck/duckdb.h"
 
 namespace dlog::duck {
 
+/// See `ddl::Database::column_tokens`. Throws if the SQL cannot be parsed.
 std::set<std::size_t> column_tokens(std::string_view sql, const std::string& table,
                                     const std::string& column);
-
-/// An unqualified column name is assumed to refer to every table that the view reads.
-bool view_refers_to(const contract::Topic& view, const std::string& table,
-                    const std::string& column);
 
 /// Throws 0A000 if a view computes the name of a table, which would hide the dependency.
 void check_tables_named(duckdb::SQLStatement& view);

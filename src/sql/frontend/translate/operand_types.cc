@@ -11,9 +11,12 @@
 #include <duckdb/parser/statement/delete_statement.hpp>
 #include <duckdb/parser/statement/update_statement.hpp>
 
+#include "base/sqlstate.h"
 #include "builtins/engine/builtin.h"
 #include "builtins/engine/builtin_operators.h"
+#include "duck/errors.h"
 #include "duck/sql_trees.h"
+#include "pgtypes/arrays.h"
 
 namespace dlog::duck {
 namespace {
@@ -248,6 +251,22 @@ ExpressionTree* list_of_any(ParsedExpression& expression) {
         return nullptr;
     auto* const arguments = arguments_of(*select.select_list[0], "unnest");
     return arguments != nullptr && arguments->size() == 1 ? &arguments->front() : nullptr;
+}
+
+void split_array_literal(ParsedExpression& expression) {
+    ExpressionTree* const list = list_of_any(expression);
+    if (list == nullptr || !is_text_or_null(*list)) return;
+    const Value& literal = (*list)->Cast<duckdb::ConstantExpression>().value;
+    if (literal.IsNull()) return;
+    const auto array = pgtypes::parse_array(literal.ToString());
+    if (!array)
+        raise(sqlstate::kInvalidTextRepresentation,
+              "malformed array literal: \"" + literal.ToString() + '"');
+    ExpressionTrees elements;
+    for (const std::optional<std::string>& element : array->elements)
+        elements.push_back(
+            duckdb::make_uniq<duckdb::ConstantExpression>(element ? Value(*element) : Value()));
+    *list = duckdb::make_uniq<duckdb::FunctionExpression>("list_value", std::move(elements));
 }
 
 std::set<std::string> infer_parameter_types(duckdb::SQLStatement& statement,

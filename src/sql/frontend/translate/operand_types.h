@@ -24,6 +24,8 @@ void infer_literal_types(duckdb::SQLStatement& statement);
 /// Returns the list in `x = ANY (list)`, or null. DuckDB's parser turns it into the subquery
 /// `SELECT unnest(list)`, and expresses ALL with NOT and ANY.
 duckdb::unique_ptr<duckdb::ParsedExpression>* list_of_any(duckdb::ParsedExpression& expression);
+/// Replaces the string in `x = ANY ('{a,b}')` by a list of strings, which get the type of `x`.
+void split_array_literal(duckdb::ParsedExpression& expression);
 
 /// Returns the parameter in `CAST($1 AS NUMERIC)`, or null for any other expression.
 const duckdb::ParsedExpression* numeric_parameter(const duckdb::ParsedExpression& expression);

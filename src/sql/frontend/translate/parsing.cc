@@ -11,6 +11,7 @@
 #include "duck/errors.h"
 #include "pgcatalog/facts.h"
 #include "schema/foreign_sql.h"
+#include "statements/parser/placeholders.h"
 #include "translate/expansion_limit.h"
 
 #include <duckdb/parser/keyword_helper.hpp>
@@ -35,6 +36,9 @@ std::optional<SyntaxError> try_to_parse(duckdb::Parser& parser, const std::strin
     } catch (const duckdb::ParserException& thrown) {
         SyntaxError failure{.error = duckdb::ErrorData(thrown), .place = text.size()};
         const auto& details = failure.error.ExtraInfo();
+        if (failure.error.RawMessage().starts_with("SELECT locking clause"))
+            reject("rows cannot be locked in stored SQL",
+                   "Lock them with a separate SELECT ... FOR UPDATE.");
         if (!failure.error.RawMessage().starts_with("syntax error")) throw;
         if (const auto place = details.find("position"); place != details.end()) {
             // The grammar counts characters, whereas all other errors count bytes.
@@ -68,9 +72,10 @@ std::array<SqlToken, 2> tokens_at(std::string_view text, std::size_t place) {
 
 void parse_with_keyword_retry(duckdb::Parser& parser, const std::string& text) {
     check_parser_copies(text);
-    auto failure = try_to_parse(parser, text);
+    std::optional<std::string> quoted = parser::with_at_quoted(text);
+    auto failure = try_to_parse(parser, quoted ? *quoted : text);
     if (!failure) return;
-    std::string repaired = text;
+    std::string repaired = std::move(quoted).value_or(text);
     const std::size_t tries_max = std::min(kTriesMax, 1 + kTriedBytesMax / (text.size() + 1));
     for (std::size_t tries = 0; failure && tries < tries_max; ++tries) {
         bool has_moved_on = false;
@@ -89,7 +94,31 @@ void parse_with_keyword_retry(duckdb::Parser& parser, const std::string& text) {
         }
         if (!has_moved_on) break;
     }
-    if (failure) failure->error.Throw();
+    if (failure) raise_without_quotes(failure->error, repaired, text);
+}
+
+std::string with_quotes_of(std::string_view parsed, std::string_view text) {
+    if (parsed.size() <= text.size()) return std::string(text);
+    std::string quoted;
+    bool is_in_added_quotes = false;
+    for (const char c : parsed) {
+        const bool is_added = text.empty() || (c == '"' && (is_in_added_quotes || text[0] != '"'));
+        is_in_added_quotes ^= is_added && c == '"';
+        // The keyword is in lower case now.
+        quoted += is_added || is_in_added_quotes ? c : text[0];
+        if (!is_added) text.remove_prefix(1);
+    }
+    return quoted;
+}
+
+void raise_without_quotes(duckdb::ErrorData error, std::string_view parsed, std::string_view text) {
+    if (const auto place = error.ExtraInfo().find("position"); place != error.ExtraInfo().end()) {
+        std::size_t at = 0;
+        for (const char c : parsed.substr(0, std::stoul(place->second)))
+            at += at < text.size() && (c != '"' || text[at] == '"');
+        error.AddQueryLocation(at);
+    }
+    error.Throw();
 }
 
 void check_parse_cost(std::string_view sql) {

@@ -13,6 +13,13 @@ namespace dlog::duck {
 /// keyword, parsing is retried with the keyword quoted as an identifier.
 void parse_with_keyword_retry(duckdb::Parser& parser, const std::string& text);
 
+/// Returns `text` with the quotes that parsing has added to it, or to a text of the same length, in
+/// `parsed`. The positions of the parse tree are valid in the result.
+std::string with_quotes_of(std::string_view parsed, std::string_view text);
+/// Throws an error whose position is in `parsed`, with the corresponding one in `text`.
+[[noreturn]] void raise_without_quotes(duckdb::ErrorData error, std::string_view parsed,
+                                       std::string_view text);
+
 /// Throws 54001 unless `schema::is_quick_to_parse` accepts the stored SQL.
 void check_parse_cost(std::string_view sql);
 

@@ -31,6 +31,8 @@
 #include "translate/column_names.h"
 #include "translate/expansion_limit.h"
 #include "translate/hidden_columns.h"
+#include "translate/operand_types.h"
+#include "translate/parsing.h"
 #include "translate/postgres_calls.h"
 #include "translate/recursion_rules.h"
 #include "translate/row_constructors.h"
@@ -136,6 +138,7 @@ class Translator {
     }
 
     void visit_subquery(duckdb::SubqueryExpression& subquery) {
+        split_array_literal(subquery);
         duckdb::QueryNode& query = *subquery.subquery->node;
         if (subquery.subquery_type == duckdb::SubqueryType::EXISTS) fill_select_list(query, true);
         visit_correlated(query);
@@ -500,25 +503,13 @@ class Translator {
     ChainMeter chains_;
 };
 
-/// `parse_with_keyword_retry` may have quoted keywords in `parsed`. Returns the user's text with
-/// the same quotes added, so that positions match.
-std::string with_quotes_of(std::string_view parsed, std::string_view text) {
-    std::string quoted;
-    for (const char c : parsed) {
-        const bool is_added = text.empty() || (c == '"' && text[0] != '"');
-        quoted += is_added ? c : text[0];
-        if (!is_added) text.remove_prefix(1);
-    }
-    return quoted;
-}
-
 }  // namespace
 
 PostgresSql::PostgresSql(const std::string& text)
     : text_(normalized(text)), spelt_(parser::with_placeholders(text_)) {}
 
 std::string PostgresSql::located_text(const duckdb::SQLStatement& statement) const {
-    return statement.query.size() > text_.size() ? with_quotes_of(statement.query, text_) : text_;
+    return with_quotes_of(statement.query, text_);
 }
 
 void PostgresSql::translate(duckdb::SQLStatement& statement) const {

@@ -21,6 +21,8 @@
 #include "metadata/tenants/changes.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
+#include "schema/dependencies.h"
+#include "schema/descriptor_settings.h"
 #include "schema/namespaces.h"
 #include "schema/object.h"
 
@@ -194,6 +196,22 @@ std::expected<void, Rejection> check_namespaces(const State& state, const Pendin
     return {};
 }
 
+/// Points the topic's stored SQL at the new names of its inputs. That needs no privilege, because
+/// the SQL keeps its meaning. Settings that the change gives have those names already.
+std::expected<void, Rejection> follow_renames(const schema::Renames& renames,
+                                              const TopicChange& change, TopicVersion& next) {
+    schema::Descriptor descriptor = *next.definition.descriptor;
+    for (const auto& [name, value] :
+         schema::settings_after(renames, descriptor.dependencies, descriptor.live.inputs)) {
+        if (std::ranges::contains(change.settings, name, &ConfigChange::name)) continue;
+        if (auto valid = schema::set_setting(descriptor, name, value); !valid)
+            return reject(ErrorCode::kInvalidConfig,
+                          "A view cannot follow the rename in " + name + ": " + valid.error());
+    }
+    next.definition.descriptor = schema::SharedDescriptor(std::move(descriptor));
+    return {};
+}
+
 std::expected<PendingChange, Rejection> plan_change(const State& state, const Prepare& request,
                                                     const BrokerRules& rules) {
     if (request.id.is_zero() || request.topics.size() > kTopicsPerChangeMax) {
@@ -208,6 +226,7 @@ std::expected<PendingChange, Rejection> plan_change(const State& state, const Pr
     PendingChange pending{request.id, request.committer, request.now, {}};
     std::set<TopicId> seen;
     std::set<TopicId> leaving;
+    const schema::Renames renames = renames_in(state, request.topics);
     for (const TopicChange& change : request.topics) {
         if (!seen.insert(change.id).second) {
             return reject(ErrorCode::kInvalidRequest, "A topic is named twice in the change.");
@@ -225,6 +244,8 @@ std::expected<PendingChange, Rejection> plan_change(const State& state, const Pr
             next.configs = std::move(draft.configs);
             next.definition.descriptor = schema::SharedDescriptor(std::move(draft.descriptor));
         }
+        if (!renames.empty() && follows_renames(*topic))
+            DLOG_TRY(follow_renames(renames, change, next));
         if (!keeps_name(*topic, next.definition)) {
             DLOG_TRY(check_renaming(*topic, next, broker));
             leaving.insert(change.id);
@@ -243,6 +264,21 @@ std::expected<PendingChange, Rejection> plan_change(const State& state, const Pr
 }
 
 }  // namespace
+
+schema::Renames renames_in(const State& state, std::span<const TopicChange> changes) {
+    schema::Renames renames;
+    for (const TopicChange& change : changes) {
+        const TopicPtr topic = state.topic(change.id);
+        if (topic != nullptr && !topic->catalog.is_hidden() && !change.name.empty() &&
+            change.name != topic->name && change.visibility == Visibility::kVisible)
+            renames.emplace(topic->name, change.name);
+    }
+    return renames;
+}
+
+bool follows_renames(const TopicState& topic) {
+    return !topic.catalog.is_hidden() && mirror_source_of(topic.configs).empty();
+}
 
 Decision<PrepareReply> decide(const State& state, const Prepare& request,
                               const BrokerRules& rules) {

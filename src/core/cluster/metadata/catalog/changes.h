@@ -12,6 +12,7 @@
 #include <expected>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +20,7 @@
 #include "metadata/alter_configs.h"
 #include "metadata/catalog/definition.h"
 #include "metadata/controller.h"
+#include "schema/dependencies.h"
 
 namespace dlog::metadata {
 
@@ -46,7 +48,7 @@ struct CreateHidden {
                                          const Defaults& defaults);
 
 /// The change of one topic. With the defaults, it commits a new topic or restores a dropped one;
-/// of a visible topic, it only checks and raises the version.
+/// of a visible topic, it checks and raises the version, and follows the commit's renames.
 struct TopicChange {
     TopicId id;
     std::int64_t expected_version = 0;
@@ -60,6 +62,11 @@ struct TopicChange {
     /// As in IncrementalAlterConfigs.
     std::vector<ConfigChange> settings = {};
 };
+
+/// Returns the renames of visible topics.
+[[nodiscard]] schema::Renames renames_in(const State& state, std::span<const TopicChange> changes);
+/// False for a new topic, which has the new names already, and for a copy, which gets its source's.
+[[nodiscard]] bool follows_renames(const TopicState& topic);
 
 struct Prepare {
     ChangeId id;

@@ -32,13 +32,15 @@ bool is_stored_owner(const Author& author, std::string_view stored) {
 
 }  // namespace
 
-std::string fault_of_replaced_query(const Author& author, const schema::LiveQuery& present,
-                                    const schema::LiveQuery& next) {
-    if (present.query == next.query && present.inputs == next.inputs) return {};
-    if (present.query.empty() || next.query.empty())
+std::string fault_of_replaced_query(const Author& author, const schema::Descriptor& present,
+                                    const schema::Descriptor& next) {
+    if (present.live.query == next.live.query && present.live.inputs == next.live.inputs &&
+        (!present.is_live() || present.dependencies == next.dependencies))
+        return {};
+    if (!present.is_live() || !next.is_live())
         return "Configurations live.query and live.inputs can only be set at topic creation.";
     // The query runs with the stored address and groups, which its owner may no longer have.
-    const std::string_view owner = present.owner;
+    const std::string_view owner = present.live.owner;
     if (!author.is_super && (owner.empty() || !is_stored_owner(author, owner)))
         return "Only its owner can replace a live query, from the address and with the groups "
                "and claims that it was created with. Otherwise drop it, and create it again.";

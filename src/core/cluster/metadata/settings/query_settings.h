@@ -11,8 +11,8 @@ namespace dlog::metadata {
 
 /// Returns an error message if `author` may not change the topic's live query to that in `next`.
 [[nodiscard]] std::string fault_of_replaced_query(const Author& author,
-                                                  const schema::LiveQuery& present,
-                                                  const schema::LiveQuery& next);
+                                                  const schema::Descriptor& present,
+                                                  const schema::Descriptor& next);
 
 /// Returns an error message if `next` keeps the topic's rule, but not a column that it reads.
 [[nodiscard]] std::string fault_of_rule_columns(TopicSpec present, TopicSpec next);

@@ -32,9 +32,14 @@ TEST_CASE("a validated table cannot have an untranslatable CHECK") {
 }
 
 TEST_CASE("only its unchanged owner or a super user replaces a live query") {
-    const schema::LiveQuery present = {.query = "SELECT 1", .owner = "User:ann group=hr"};
-    schema::LiveQuery next = present;
-    next.query = "OPTIONS (on_error = 'skip') SELECT 2";
+    const schema::Descriptor present = {.live = {.query = "FROM t", .owner = "User:ann group=hr"}};
+    schema::Descriptor next = present;
+    SUBCASE("by its text") {
+        next.live.query = "OPTIONS (on_error = 'skip') SELECT 2";
+    }
+    SUBCASE("by the meaning of its names") {
+        next.dependencies.objects = {{"t", "secret"}};
+    }
     const auto accepts = [&](const Author& author) {
         return fault_of_replaced_query(author, present, next).empty();
     };

@@ -402,6 +402,10 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "The users who wrote the view and the column defaults. Set by the cluster. "
                     "Delete it to become their author."},
      .synonyms = {}},
+    {.definition = {"sql.dependencies", kString, "",
+                    "The objects and columns that a view, live query or function uses, and their "
+                    "present names. Set by its CREATE statement, and by renames."},
+     .synonyms = {}},
     {.definition = {"sql.object", kString, "",
                     "The kind and definition of a SQL object that has no records: a database, "
                     "schema, enum, domain or function. Set by its CREATE statement."},

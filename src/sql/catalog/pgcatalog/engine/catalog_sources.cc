@@ -33,6 +33,7 @@
 #include "tables/column_origins.h"
 #include "tables/transaction.h"
 #include "translate/postgres_sql.h"
+#include "translate/scopes/present_names.h"
 #include "translate/statement_rules.h"
 
 namespace dlog::duck {
@@ -342,6 +343,25 @@ void read_live_query(RelationSource& source) {
         source.reads.push_back(input.topic);
 }
 
+/// SQL that cannot follow a rename is shown as it was written.
+void use_present_names(duckdb::ClientContext& context, std::span<RelationSource> sources) {
+    std::map<std::string, contract::TopicPtr> topics;
+    for (const RelationSource& source : sources) topics.emplace(source.topic->name, source.topic);
+    const auto find = [&](const std::string& name) {
+        const auto found = topics.find(name);
+        return found == topics.end() ? nullptr : found->second;
+    };
+    for (RelationSource& source : sources) {
+        if (context.IsInterrupted()) throw duckdb::InterruptException();
+        source.stored = source.topic;
+        try {
+            source.topic = with_present_names(source.stored, find);
+        } catch (const std::exception&) {
+            source.stored.reset();
+        }
+    }
+}
+
 /// Returns no columns if the query fails to bind.
 std::vector<contract::Field> columns_of(duckdb::ClientContext& context, const std::string& view) {
     std::vector<contract::Field> fields;
@@ -385,6 +405,7 @@ void add_temporary_sources(duckdb::ClientContext& context, std::vector<RelationS
 }
 
 void describe_views(duckdb::ClientContext& context, std::span<RelationSource> topics) {
+    use_present_names(context, topics);
     for (RelationSource& source : topics)
         if (source.topic->is_materialized() && source.topic->view.empty()) read_live_query(source);
     std::vector<RelationSource*> views;

@@ -22,12 +22,12 @@ using pgcatalog::RelationSource;
 /// The columns of a stored view are derived from the topics, so they need not be compared.
 bool is_same_source(const RelationSource& first, const RelationSource& second) {
     const auto parts = [](const RelationSource& source) {
-        const contract::Topic& topic = *source.topic;
+        const contract::Topic& topic = source.stored ? *source.stored : *source.topic;
         return std::tie(topic.name, topic.fields, topic.is_internal, topic.is_readable, topic.view,
                         topic.indexes, topic.constraints, topic.comments, topic.view_columns,
                         topic.declared_kind, topic.declared_validation, topic.declared_rejection,
                         topic.sequence, topic.live.query, topic.owner, topic.object,
-                        source.is_temporary);
+                        topic.dependencies, source.is_temporary);
     };
     return parts(first) == parts(second) &&
            (!first.is_temporary || first.view_columns == second.view_columns);

@@ -100,8 +100,9 @@ class BodyColumns {
         const auto topic =
             value_or_raise(log_of(context_).find(name + std::string(names::kFunctionEnding)));
         if (!topic || topic->object_kind() != "function") return;
+        const auto present = with_present_names(topic, topics_of(context_));
         for (const auto& callee :
-             value_or_raise(routines::parse_overloads(topic->object_definition()))) {
+             value_or_raise(routines::parse_overloads(present->object_definition()))) {
             for (const routines::Parameter& output : callee.outputs()) columns_.insert(output.name);
             if (!callee.result_table.empty())
                 add_names(bind_table_alone(context_, callee.result_table).names);

@@ -41,6 +41,7 @@
 #include "tables/authors.h"
 #include "tables/catalog.h"
 #include "tables/plan_copies.h"
+#include "tables/stored_view.h"
 #include "tables/table_expressions.h"
 #include "tables/transaction.h"
 #include "translate/expansion_limit.h"
@@ -669,7 +670,8 @@ duckdb::CatalogEntry* find_sql_function(duckdb::ClientContext& context,
         reject("a live query cannot call the SQL function " + name,
                "Its definition may change. Write its expression in the query.");
     if (context.IsInterrupted()) throw duckdb::InterruptException();
-    const LoadedFunction& loaded = loaded_function(context, parent, *topic, name);
+    const LoadedFunction& loaded =
+        loaded_function(context, parent, *with_present_names(topic, topics_of(context)), name);
     LoadedFunctions& state = LoadedFunctions::of(context);
     if (!state.callers.empty()) {
         std::size_t& copies = state.callers.back().second->callee_copies;

@@ -15,12 +15,15 @@
 #include "duck/errors.h"
 #include "pgcatalog/engine/namespaces/session_scope.h"
 #include "pgcatalog/types.h"
+#include "schema/authors.h"
+#include "schema/dependencies.h"
 #include "schema/names.h"
 #include "schema/object.h"
 #include "schema/pipeline.h"
 #include "session/session.h"
 #include "statements/parser/fragments.h"
 #include "statements/routines/routine.h"
+#include "tables/stored_view.h"
 #include "tables/transaction.h"
 
 namespace dlog::duck {
@@ -96,6 +99,8 @@ class FunctionChange {
         if (topic_ && topic_->object_kind() != "function")
             raise(sqlstate::kWrongObjectType, "the topic " + topic_->name + " is not a function");
         overloads_.clear();
+        const auto* const recorded = topic_ ? ddl::recorded_dependencies(*topic_) : nullptr;
+        dependencies_ = recorded ? *recorded : std::vector<schema::Dependency>();
         // An invalid definition can still be replaced.
         if (topic_)
             overloads_ = routines::parse_overloads(topic_->object_definition())
@@ -155,11 +160,47 @@ class FunctionChange {
         for (routines::Parameter& parameter : routine.parameters) resolve(parameter.type);
     }
 
+    /// The overloads share one record, so each name must mean the same in all of them.
+    void add_dependencies(const Routine& routine) {
+        auto added = routine.is_standard ? database_.dependencies_in(routine.query())
+                                         : std::vector<schema::Dependency>();
+        if (!routine.result_table.empty())
+            added.push_back({routine.result_table, routine.result_table});
+        for (schema::Dependency& object : added) {
+            const auto known =
+                std::ranges::find(dependencies_, object.written, &schema::Dependency::written);
+            if (known == dependencies_.end()) {
+                dependencies_.push_back(std::move(object));
+                continue;
+            }
+            bool is_same = known->topic == object.topic;
+            for (const auto& column : object.columns) {
+                if (std::ranges::contains(known->columns, column)) continue;
+                is_same &= std::ranges::none_of(known->columns, [&](const auto& other) {
+                    return other.written == column.written || other.member == column.member;
+                });
+                known->columns.push_back(column);
+            }
+            known->is_approximate |= object.is_approximate;
+            if (!is_same)
+                reject(
+                    "another overload was defined before a rename in " + ddl::quoted(object.topic),
+                    "Drop all overloads, and create them again.");
+        }
+    }
+
     void define(Routine routine, bool replaces) {
         check_not_builtin(name_);
         resolve_types(routine);
         std::erase_if(overloads_, [](const Routine& invalid) { return invalid.body.empty(); });
         const auto old = std::ranges::find(overloads_, signature_of(routine), signature_of);
+        if (old != overloads_.end()) {
+            const auto result =
+                std::ranges::find(dependencies_, old->result_table, &schema::Dependency::written);
+            if (result != dependencies_.end()) old->result_table = result->topic;
+            if (overloads_.size() == 1) dependencies_.clear();
+        }
+        add_dependencies(routine);
         if (old == overloads_.end()) {
             overloads_.push_back(std::move(routine));
         } else if (!replaces) {
@@ -185,10 +226,18 @@ class FunctionChange {
         if (overloads_.empty()) return value_or_raise(database_.purge(topic_));
         const std::string text = routines::setting_of(overloads_);
         value_or_raise(routines::parse_overloads(text.substr(text.find(' '))));
-        ddl::Settings settings = {{std::string(schema::kObjectSetting), text}};
-        if (topic_)
-            return value_or_raise(has_old_sql ? ddl::redefine(database_, topic_, text)
-                                              : database_.alter(topic_, {.settings = settings}));
+        ddl::Settings settings = {{std::string(schema::kObjectSetting), text},
+                                  {std::string(schema::kDependenciesSetting),
+                                   schema::dependencies_setting(text, dependencies_)}};
+        if (topic_ && has_old_sql) {
+            // The SQL keeps its authors, so that it does not gain this user's privileges.
+            value_or_raise(ddl::check_authorship(database_, *topic_));
+            schema::AuthorList authors(topic_->authors);
+            authors.add(text, authors.of(topic_->object));
+            if (!authors.of(text).empty())
+                settings.emplace(schema::kAuthorsSetting, authors.text());
+        }
+        if (topic_) return value_or_raise(database_.alter(topic_, {.settings = settings}));
         settings.emplace("partitions", "1");
         value_or_raise(database_.create({.name = name_ + std::string(names::kFunctionEnding),
                                          .fields = {},
@@ -222,6 +271,7 @@ class FunctionChange {
     std::string name_;
     contract::TopicPtr topic_;
     std::vector<Routine> overloads_;
+    std::vector<schema::Dependency> dependencies_;
 };
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "base/ascii.h"
 #include "base/sql_words.h"
 #include "base/sqlstate.h"
+#include "base/utf8.h"
 #include "columnstore/result_file.h"
 #include "ddl/errors.h"
 #include "duck/errors.h"
@@ -127,7 +128,7 @@ bool has_on_conflict(const WithPart& part) {
 class WithStatement : public contract::Statement {
   public:
     WithStatement(DuckSession& session, const ClientSql& sql, const parser::WithWrites& clause)
-        : session_(session), text_(sql.text), names_(sql.names) {
+        : session_(session), sql_(sql) {
         const PartsScope scope(session.context(), parts_);
         for (std::size_t i = 0; i <= clause.queries.size(); ++i) add_part(clause, i);
         for (std::size_t i = parts_.size(); i-- > 0;)
@@ -152,7 +153,7 @@ class WithStatement : public contract::Statement {
                 const PartsScope scope(session_.context(), parts_);
                 for (const WithPart& part : parts_) {
                     check_target(part);
-                    if (part.is_run) part.statement->add_row_ids(text_);
+                    if (part.is_run) part.statement->add_row_ids(sql_.text);
                 }
                 write_rows_checked(
                     session_, [&] { rows = run_parts(values); },
@@ -197,20 +198,23 @@ class WithStatement : public contract::Statement {
                                         : (clause.is_recursive ? "WITH RECURSIVE " : "WITH ") +
                                               defined_as(query, query.body) + " SELECT * FROM " +
                                               ddl::quoted(query.name));
-        part.statement = prepare_part(part.text);
+        part.statement = prepare_part(part.text, query.body);
         add_parameters(part);
         check_conflict_clause(part);
         parts_.push_back(std::move(part));
     }
 
-    std::unique_ptr<DuckStatement> prepare_part(const std::string& text) {
+    /// `body` is the part of `text` that the client wrote.
+    std::unique_ptr<DuckStatement> prepare_part(const std::string& text, const std::string& body) {
         std::unique_ptr<DuckStatement> statement;
         try {
-            statement = DuckStatement::prepare(session_, ClientSql{text, names_});
+            statement = DuckStatement::prepare(session_, sql_.with_text(text));
         } catch (const std::exception& thrown) {
-            contract::Error error = error_from(duckdb::ErrorData(thrown), {});
-            error.position = 0;
-            raise(error);
+            contract::Error error = error_from(duckdb::ErrorData(thrown), text);
+            const std::uint32_t position = std::exchange(error.position, 0);
+            const std::size_t at = character_position(text, position - 1) - text.rfind(body);
+            if (position == 0 || at > body.size() || !sql_.text.contains(body)) raise(error);
+            raise(error, sql_.text.find(body) + at);
         }
         if (statement->parsed().type != duckdb::StatementType::SELECT_STATEMENT &&
             write_target_of(statement->parsed()).table.empty())
@@ -297,8 +301,7 @@ class WithStatement : public contract::Statement {
     }
 
     DuckSession& session_;
-    const std::string text_;
-    const std::shared_ptr<ClientNames> names_;
+    const ClientSql sql_;
     /// The WITH queries in order, then the main statement.
     std::vector<WithPart> parts_;
     std::vector<contract::Column> parameters_;

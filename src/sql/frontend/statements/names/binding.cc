@@ -66,6 +66,12 @@ Lookup look_up_stored(const Scope& scope, Kind kind, Role role, const Parts& par
 
 Lookup look_up(const Scope& scope, Kind kind, Role role, const Parts& parts) {
     if (has_temporary_schema(parts)) return look_up_temporary(scope, kind, role, parts.back());
+    if (const std::string other = unescaped_name(parts.back());
+        role == Role::kNew && kind != Kind::kIndex && other != parts.back())
+        return contract::fail(sqlstate::kReservedName,
+                              sql_identifier(parts.back()) + " is reserved as the topic name of " +
+                                  sql_identifier(other),
+                              "Choose another name.");
     DLOG_TRY_ASSIGN(std::optional<Name> name, look_up_stored(scope, kind, role, parts));
     if (!name || name->is_verbatim || escaped_name(name->object) == name->object) return name;
     // An index is no topic. Nor is an object that does not exist, whose name stays readable.
@@ -161,7 +167,8 @@ bool has_temporary_schema(std::span<const std::string> parts) {
 Binder::Binder(const Scope& scope) : scope_(scope), is_default_(is_default_scope(scope)) {}
 
 bool Binder::is_full(const Parts& parts) const {
-    return is_default_ && parts.size() == 1 && escaped_name(parts[0]) == parts[0];
+    return is_default_ && parts.size() == 1 && escaped_name(parts[0]) == parts[0] &&
+           unescaped_name(parts[0]) == parts[0];
 }
 
 Lookup Binder::resolve(Kind kind, Role role, const Parts& parts) {

@@ -86,6 +86,7 @@ struct Reference {
     Kind kind = Kind::kRelation;
     Form form = Form::kPlain;
     Role role = Role::kUse;
+    std::string alias = {};  ///< of a table, in the parser's spelling
 };
 
 /// A query or expression with its references, in order. These include built-in functions and types,
@@ -96,7 +97,7 @@ struct ReferencingSql {
     std::vector<Reference> references = {};
 };
 
-/// What replaces a reference.
+/// The full name and alias that replace a reference.
 struct Binding {
     std::optional<std::string> topic = {};
     /// The name keeps `public.`, which distinguishes it from a temporary table.

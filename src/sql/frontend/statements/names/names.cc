@@ -10,9 +10,7 @@
 #include "base/utf8.h"
 
 namespace dlog::names {
-namespace {
 
-/// The inverse of `escaped_name`, which leaves every other `_x` as it is.
 std::string unescaped_name(std::string_view topic) {
     std::string name;
     for (std::size_t at = 0; (at = topic.find("_x")) != topic.npos;) {
@@ -29,8 +27,6 @@ std::string unescaped_name(std::string_view topic) {
     }
     return name.append(topic);
 }
-
-}  // namespace
 
 std::string escaped_name(std::string_view name) {
     std::string escaped;

@@ -44,6 +44,8 @@ struct Name {
 /// Replaces each character that Kafka does not allow in a topic name by `_xHHHH_`, as SQL/XML does
 /// for element names (ISO/IEC 9075-14 §9.1). The result is its own escaped form.
 [[nodiscard]] std::string escaped_name(std::string_view name);
+/// The inverse of `escaped_name`, which leaves every other `_x` as it is.
+[[nodiscard]] std::string unescaped_name(std::string_view topic);
 [[nodiscard]] std::string topic_of(const Name& name);
 /// The topic of a schema, and the prefix of its members. That of `public` is the database's.
 [[nodiscard]] std::string schema_topic(std::string_view database, std::string_view schema);

@@ -6,57 +6,42 @@
 #include <vector>
 
 #include "base/ascii.h"
-#include "base/quotes.h"
+#include "base/result.h"
 #include "statements/parser/tokens.h"
 
 namespace dlog::parser {
 namespace {
 
-/// Finds and rewrites the locking clauses in SQL text.
-class LockMarker {
+class LockClauseFinder {
   public:
-    explicit LockMarker(std::string_view text) : text_(text), tokens_(text) {}
+    explicit LockClauseFinder(std::string_view text) : tokens_(text) {}
 
-    contract::Result<std::string> mark() {
+    contract::Result<std::vector<LockClause>> find() && {
         while (!tokens_.is_at_end()) read_token();
         if (const auto& error = tokens_.error()) return std::unexpected(*error);
-        std::ranges::sort(edits_, {},
-                          [](const Edit& edit) { return std::pair(edit.first, edit.end); });
-        std::string marked;
-        std::size_t done = 0;
-        for (const Edit& edit : edits_) {
-            marked.append(text_, done, edit.first - done).append(edit.text);
-            done = edit.end;
-        }
-        return marked.append(text_, done);
+        return std::move(clauses_);
     }
 
   private:
     /// The parser state for one level of parentheses.
     struct Level {
-        /// The position at which the select list of the level's last SELECT begins.
-        std::optional<std::size_t> columns = {};
+        /// The byte at which the level's last SELECT begins.
+        std::optional<std::size_t> select = {};
         /// The name of a clause that forbids locking, or null if there is none.
         const char* obstacle = nullptr;
         bool is_array = false;  ///< The parentheses are those of ARRAY(query).
     };
-    struct Edit {
-        std::size_t first = 0;
-        std::size_t end = 0;
-        std::string text;
-    };
 
     void read_token() {
         Level& level = levels_.back();
-        if (tokens_.take({"select"})) {
-            tokens_.take({"all"});
-            level.columns = tokens_.offset();
+        if (const std::size_t at = tokens_.offset(); tokens_.take({"select"})) {
+            level.select = at;
             if (!is_combined_) level.obstacle = nullptr;
             if (tokens_.peek().is("distinct") && !is_combined_) level.obstacle = "DISTINCT clause";
             is_combined_ = false;
             return;
         }
-        if (tokens_.peek().is("for") && level.columns) return read_clause(level);
+        if (tokens_.peek().is("for") && level.select) return read_clause(level);
         const bool is_array = tokens_.take({"array"});
         if (is_array && !tokens_.peek().is_sign('(')) return;
         if (tokens_.peek().is("union") || tokens_.peek().is("intersect") ||
@@ -70,8 +55,8 @@ class LockMarker {
             // A locking clause may follow a parenthesized query, as in (SELECT ...) FOR UPDATE.
             const Level inner = level;
             levels_.pop_back();
-            if (Level& outer = levels_.back(); !outer.columns)
-                outer = {inner.columns, inner.obstacle, outer.is_array};
+            if (Level& outer = levels_.back(); !outer.select)
+                outer = {inner.select, inner.obstacle, outer.is_array};
         }
         tokens_.skip();
     }
@@ -93,45 +78,49 @@ class LockMarker {
         if (strength == nullptr) return;
         if (level.obstacle != nullptr)
             tokens_.reject(std::string(strength) + " is not allowed with " + level.obstacle);
-        // DuckDB's parser would count the call below as a second column.
+        // DuckDB's parser wraps such a query in others.
         if (level.is_array)
             tokens_.reject(
                 std::string(strength) + " is not supported directly in ARRAY(query)",
                 "Write IN (query) instead of = ANY (ARRAY(query)), or lock in a WITH query.");
-        std::string tables;
+        std::vector<std::string> arguments = {strength, ""};
         for (bool has_more = tokens_.peek().is("of"); has_more;
              has_more = tokens_.peek().is_sign(',')) {
             tokens_.skip();
-            tables += ", " + in_quotes(tokens_.peek().value(), '\'');
+            arguments.push_back(tokens_.peek().value());
             tokens_.skip();
             if (tokens_.peek().is_sign('.'))
                 tokens_.fail(sqlstate::kSyntaxError,
                              std::string(strength) + " must specify unqualified relation names");
         }
-        const std::string wait(tokens_.take({"nowait"}) ? kNoWait
-                               : tokens_.take({"skip"}) ? kSkipLocked
-                                                        : "");
-        if (wait == kSkipLocked) tokens_.expect_words({"locked"});
-        const std::string call = ' ' + std::string(kLockClauseFunction) + "('" + strength + "', '" +
-                                 wait + '\'' + tables;
-        edits_.push_back({*level.columns, *level.columns, call + "), "});
-        edits_.push_back({first, tokens_.offset(), " "});
+        arguments[1] = tokens_.take({"nowait"}) ? kNoWait
+                       : tokens_.take({"skip"}) ? kSkipLocked
+                                                : "";
+        if (arguments[1] == kSkipLocked) tokens_.expect_words({"locked"});
+        clauses_.push_back({*level.select, first, tokens_.offset(), std::move(arguments)});
     }
 
-    const std::string_view text_;
     Tokens tokens_;
     std::vector<Level> levels_{1};
     bool is_combined_ = false;  ///< The next SELECT follows UNION, INTERSECT or EXCEPT.
-    std::vector<Edit> edits_;
+    std::vector<LockClause> clauses_;
 };
 
 }  // namespace
 
-contract::Result<std::string> mark_lock_clauses(std::string_view text) {
+contract::Result<std::vector<LockClause>> find_lock_clauses(std::string_view text) {
     const auto is_same = [](char one, char small) { return lower_ascii(one) == small; };
-    if (std::ranges::search(text, std::string_view("for"), is_same).empty())
-        return std::string(text);
-    return LockMarker(text).mark();
+    if (std::ranges::search(text, std::string_view("for"), is_same).empty()) return {};
+    return LockClauseFinder(text).find();
+}
+
+contract::Result<std::optional<std::string>> with_lock_clauses_blanked(std::string_view text) {
+    DLOG_TRY_ASSIGN(const std::vector<LockClause> clauses, find_lock_clauses(text));
+    if (clauses.empty()) return std::nullopt;
+    std::string blanked(text);
+    for (const LockClause& clause : clauses)
+        blanked.replace(clause.begin, clause.end - clause.begin, clause.end - clause.begin, ' ');
+    return blanked;
 }
 
 }  // namespace dlog::parser

@@ -41,7 +41,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         DLOG_ASSERT(statement.error().position <= size + 1, statement.error().position, size);
     if (const auto spelt = with_placeholders(text)) DLOG_ASSERT(spelt->size() == size, size);
     (void)guarded_create_type(text);
-    (void)mark_lock_clauses(text);
+    (void)with_lock_clauses_blanked(text);
+    (void)with_defaults_blanked(std::string(text));
     (void)parse_type_name(text);
     (void)parse_index_key(text);
     (void)parse_member_path(text);

@@ -275,6 +275,58 @@ std::optional<int> take_precision(SqlReader& reader) {
     return digits;
 }
 
+bool take_qualifier(SqlReader& reader, std::string_view name) {
+    SqlReader ahead = reader;
+    const SqlToken token = ahead.peek();
+    ahead.skip();
+    const bool is_it =
+        token.is(name) || (token.kind == SqlToken::Kind::kName && token.value() == name);
+    if (!is_it || !ahead.take_sign('.')) return false;
+    reader = ahead;
+    return true;
+}
+
+bool take_catalog_schema(SqlReader& reader) {
+    SqlReader ahead = reader;
+    take_qualifier(ahead, "dlog");
+    if (!take_qualifier(ahead, "pg_catalog")) return false;
+    reader = ahead;
+    return true;
+}
+
+/// DuckDB sorts strings in byte order.
+bool take_default_collation(SqlReader& reader) {
+    take_catalog_schema(reader);
+    const std::string name = reader.peek().value();
+    reader.skip();
+    return name == "default" || name == "C" || name == "c";
+}
+
+/// Consumes `(=)`, and returns the operator. It is empty for other text.
+std::string_view take_wrapped_operator(SqlReader& reader) {
+    if (!reader.take_sign('(')) return {};
+    take_catalog_schema(reader);
+    const char* const begin = reader.peek().text.data();
+    const char* end = begin;
+    for (; reader.peek().kind == SqlToken::Kind::kSign && !reader.peek().is_sign(')');
+         reader.skip())
+        end = reader.peek().text.end();
+    return reader.take_sign(')') ? std::string_view(begin, end) : std::string_view();
+}
+
+/// A quick check for a word in any case. It also looks into strings and comments.
+bool may_have_word(std::string_view text, std::string_view word) {
+    const auto is_in_word = [&](std::size_t at) {
+        return at < text.size() && (is_alphanumeric(text[at]) || text[at] == '_');
+    };
+    for (std::size_t at = 0; at < text.size(); ++at)
+        if (lower_ascii(text[at]) == word[0] && !is_in_word(at - 1) &&
+            !is_in_word(at + word.size()) &&
+            equal_ignoring_case(text.substr(at, word.size()), word))
+            return true;
+    return false;
+}
+
 std::size_t next_offset(const SqlReader& reader, std::string_view text) {
     return reader.is_at_end() ? text.size()
                               : static_cast<std::size_t>(reader.peek().text.data() - text.data());
@@ -285,6 +337,49 @@ std::size_t next_offset(const SqlReader& reader, std::string_view text) {
 std::optional<std::string> with_placeholders(std::string_view text) {
     if (!may_need_stand_ins(text)) return std::nullopt;
     return Speller(text).spell();
+}
+
+std::string with_defaults_blanked(std::string text) {
+    if (!may_have_word(text, "pg_catalog") && !may_have_word(text, "collate") &&
+        !may_have_word(text, "operator"))
+        return text;
+    const std::string written = text;
+    for (SqlReader reader(written); !reader.is_at_end();) {
+        const std::size_t begin = next_offset(reader, written);
+        SqlReader ahead = reader;
+        std::string_view kept;
+        const bool is_default = ahead.take({"collate"}) ? take_default_collation(ahead)
+                                : ahead.take({"operator"})
+                                    ? !(kept = take_wrapped_operator(ahead)).empty()
+                                    : take_catalog_schema(ahead);
+        if (!is_default) {
+            reader.skip();
+            continue;
+        }
+        reader = ahead;
+        const std::size_t size = next_offset(reader, written) - begin;
+        text.replace(begin, size, size, ' ');
+        if (!kept.empty()) text.replace(begin + 1, kept.size(), kept);
+    }
+    return text;
+}
+
+std::optional<std::string> with_at_quoted(std::string_view text) {
+    if (!may_have_word(text, "at")) return std::nullopt;
+    std::string quoted;
+    std::size_t copied = 0;
+    for (SqlReader reader(text); !reader.is_at_end();) {
+        const std::size_t at = next_offset(reader, text);
+        const bool is_at = reader.peek().is("at");
+        reader.skip();
+        SqlReader ahead = reader;
+        if (!is_at || ahead.take({"time", "zone"}) || ahead.take({"local"}) ||
+            (ahead.take_sign('(') && ahead.take_name() && ahead.take_sign('=')))
+            continue;
+        quoted.append(text.substr(copied, at - copied)).append("\"at\"");
+        copied = at + 2;
+    }
+    return copied == 0 ? std::nullopt : std::optional(quoted.append(text.substr(copied)));
 }
 
 std::string_view operator_at(std::string_view text, std::size_t at) {

@@ -40,6 +40,14 @@ inline constexpr std::string_view kIntervalPlaceholder = "_i_";
 /// DuckDB's lambda arrow and the parameter marker `?` are left unchanged.
 [[nodiscard]] std::optional<std::string> with_placeholders(std::string_view text);
 
+/// Replaces by spaces what only states a default, for both parsers: the schema `pg_catalog`, the
+/// collations "default" and "C", and the wrapper of `OPERATOR(=)`.
+[[nodiscard]] std::string with_defaults_blanked(std::string text);
+
+/// DuckDB reserves AT for `AT TIME ZONE` and `AT (VERSION => 7)`. Returns the text with quotes
+/// around its other uses, or `nullopt` if there are none.
+[[nodiscard]] std::optional<std::string> with_at_quoted(std::string_view text);
+
 /// The operator that begins at this byte, as PostgreSQL reads it; empty if there is none. For
 /// `OPERATOR(pg_catalog.~)` it is `~`.
 [[nodiscard]] std::string_view operator_at(std::string_view text, std::size_t at);

@@ -1,6 +1,7 @@
 #include "statements/parser/tokens.h"
 
 #include <algorithm>
+#include <array>
 #include <span>
 
 #include "base/quotes.h"
@@ -76,8 +77,8 @@ void Tokens::fail_at(contract::Error error, std::size_t at) {
 
 std::string Tokens::without_schema(const names::Parts& parts) {
     for (const std::string& schema : std::span(parts).first(parts.size() - 1))
-        if (schema != "public" && schema != "main" && schema != "dlog" && schema != "temp" &&
-            schema != "pg_temp")
+        if (schema != "public" && schema != "main" && schema != "dlog" &&
+            !names::has_temporary_schema(std::array{schema, parts.back()}))
             fail(sqlstate::kInvalidSchemaName,
                  "schema " + in_quotes(schema, '"') + " does not exist");
     return parts.back();

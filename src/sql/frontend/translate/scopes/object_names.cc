@@ -23,6 +23,7 @@
 #include "base/ascii.h"
 #include "base/quotes.h"
 #include "base/sql_reader.h"
+#include "base/sql_words.h"
 #include "base/sqlstate.h"
 #include "base/utf8.h"
 #include "duck/errors.h"
@@ -219,6 +220,7 @@ class NameCollector {
         Reference reference{.begin = byte_of(at), .kind = kind, .role = role};
         for (const std::string* const part : {site.catalog, site.schema, site.name})
             if (!part->empty()) reference.parts.push_back(*part);
+        if (site.alias != nullptr) reference.alias = *site.alias;
         if (site.alias != nullptr && site.alias->empty()) reference.form = NameForm::kUnaliased;
         if (!site.name->empty()) add(std::move(reference), site);
     }
@@ -608,9 +610,10 @@ names::ReferencingSql parse_references(std::string_view sql) {
 }
 
 std::string stored_form_at(std::string_view sql, names::Binder& binder, int depth) {
-    // Only these characters can qualify a name, or need an escape.
+    // Only these characters can qualify a name, or need an escape. DuckDB needs AT in quotes.
     const auto is_plain = [](char c) { return c > 0 && c != '.' && c != '"' && c != '$'; };
-    if (binder.is_default() && std::ranges::all_of(sql, is_plain)) return std::string(sql);
+    if (binder.is_default() && std::ranges::all_of(sql, is_plain) && !mentions(sql, "at"))
+        return std::string(sql);
     if (depth > kQueryStringDepthMax)
         raise(sqlstate::kProgramLimitExceeded, "queries in strings are nested too deeply");
     const names::ReferencingSql parsed = parse_references(sql);

@@ -92,6 +92,14 @@ ExpressionTree whole_row(const FromItem& item, const NameScope& scope) {
     return duckdb::make_uniq<duckdb::FunctionExpression>("struct_pack", std::move(columns));
 }
 
+bool may_select_field(const duckdb::ParsedExpression& expression) {
+    if (expression.GetExpressionClass() != ExpressionClass::FUNCTION)
+        return expression.GetExpressionType() == duckdb::ExpressionType::STRUCT_EXTRACT ||
+               expression.GetExpressionType() == duckdb::ExpressionType::ARRAY_EXTRACT;
+    const std::string& name = expression.Cast<duckdb::FunctionExpression>().function_name;
+    return name.starts_with("struct_") || name == "array_extract" || name == "unnest";
+}
+
 /// Tables of different schemas may have the same name (PostgreSQL's `checkNameSpaceConflicts`).
 void check_table_names(const FromList& left, const FromList& right) {
     // A table of a schema has got its own name as an alias when its name was bound.
@@ -689,6 +697,7 @@ class ColumnResolver {
 
     void visit(ExpressionTree& expression, const NameScope& scope) {
         if (!expression) return;
+        if (stored_ != nullptr && may_select_field(*expression)) stored_->note_field();
         const std::size_t bound_count = bound_names_.size();
         switch (expression->GetExpressionClass()) {
             case ExpressionClass::COLUMN_REF:
@@ -814,6 +823,7 @@ class ColumnResolver {
         const ColumnMatch match = match_column(scope, std::span(parts).subspan(first), at);
         if (match.uncertain != nullptr) uncertain_.emplace(match.uncertain, written[0]);
         if (stored_ != nullptr) store(match, scope, at);
+        if (stored_ != nullptr && written.size() > first + match.part_count) stored_->note_field();
         is_captured |= note_use(match);
         if (match.row != nullptr && written.size() == 1 && !match.row->field_names.empty()) {
             const std::string alias = expression->GetAlias();
@@ -838,7 +848,10 @@ class ColumnResolver {
         for (const NameScope* level = &scope; match.row != nullptr && level != nullptr;
              level = level->outer)
             use_all(level->tables, match.row);
-        if (match.row != nullptr) stored_->keep_name(*match.row);
+        if (match.row != nullptr) {
+            stored_->keep_name(*match.row);
+            stored_->use_row(*match.row);
+        }
         if (match.column == nullptr && match.row == nullptr) stored_->note_unresolved();
         if (match.column == nullptr) return;
         stored_->use(*match.column);

@@ -69,6 +69,8 @@ std::string StoredText::qualifier_of(const FromItem& item) {
 ResolvedQuery StoredText::finish(std::string_view text) && {
     for (const auto& [at, item] : qualified_)
         edits_[at] = {0, schema::quoted_name(qualifier_of(*item)) + '.'};
+    for (const std::string& topic : whole_rows_)
+        if (has_field_) columns_[topic].insert(kRowFields);
     ResolvedQuery query{.text = {}, .columns = std::move(columns_), .is_complete = is_complete_};
     std::size_t copied = 0;
     for (const auto& [at, edit] : edits_) {

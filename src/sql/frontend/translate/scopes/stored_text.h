@@ -17,6 +17,9 @@
 
 namespace dlog::duck {
 
+/// It is among the used columns of a table whose whole row the query may take apart by name.
+inline constexpr char kRowFields[] = "*";
+
 /// DuckDB's parser copies some expressions, so a position may be reported several times.
 class StoredText {
   public:
@@ -27,6 +30,11 @@ class StoredText {
     void add_topic(const FromItem& item, const std::vector<std::string>& columns,
                    std::size_t alias_count);
     void use(const FromColumn& column);
+    void use_row(const FromItem& item) {
+        if (stored_names_.contains(&item)) whole_rows_.insert(item.topic);
+    }
+    /// Notes that the query selects a field of any value.
+    void note_field() { has_field_ = true; }
     void note_unresolved() { is_complete_ = false; }
 
     /// Puts the name of the column's table before the reference at byte `at`.
@@ -57,6 +65,8 @@ class StoredText {
     /// For each item of a topic, the topic's names of its columns by DuckDB's.
     std::map<const FromItem*, std::map<std::string, std::string>> stored_names_;
     std::map<std::string, std::set<std::string>> columns_;
+    std::set<std::string> whole_rows_;
+    bool has_field_ = false;
     bool is_complete_ = true;
 };
 

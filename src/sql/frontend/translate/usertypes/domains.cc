@@ -3,13 +3,17 @@
 #include <algorithm>
 #include <functional>
 #include <numeric>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "base/joined.h"
+#include "base/quotes.h"
 #include "base/sql_reader.h"
 #include "base/sqlstate.h"
 #include "ddl/errors.h"
 #include "duck/errors.h"
+#include "pgtypes/arrays.h"
 #include "schema/user_types.h"
 
 namespace dlog::duck {
@@ -18,6 +22,18 @@ namespace {
 using duckdb::FlatVector;
 using duckdb::sel_t;
 using duckdb::Vector;
+
+/// Reads `('{a,b}'` up to its closing parenthesis, and returns the right side of an equivalent IN.
+std::optional<std::string> take_array_literal(SqlReader& reader) {
+    SqlReader ahead = reader;
+    if (!ahead.take_sign('(') || ahead.peek().kind != SqlToken::Kind::kString) return std::nullopt;
+    const auto array = pgtypes::parse_array(ahead.peek().value());
+    ahead.skip();
+    if (!array || !ahead.peek().is_sign(')')) return std::nullopt;
+    reader = ahead;
+    const auto element = [](const auto& one) { return one ? sql_string(*one) : "NULL"; };
+    return array->elements.empty() ? "[]" : '(' + joined(array->elements, ", ", element) + ')';
+}
 
 /// pg_dump writes an IN list as `= ANY (array)`, which DuckDB would bind as a subquery.
 std::string without_any(std::string_view condition) {
@@ -30,8 +46,11 @@ std::string without_any(std::string_view condition) {
         const bool is_in = !follows_sign && ahead.take_sign('=') && ahead.take({"any"});
         if (!is_in && !(ahead.take_sign('<') && ahead.take_sign('>') && ahead.take({"all"})))
             continue;
-        text.append(copied, start).append(is_in ? " IN" : " NOT IN").append(" list_distinct");
-        copied = ahead.peek().text.data();
+        const auto list = take_array_literal(ahead);
+        text.append(copied, start).append(is_in ? " IN " : " NOT IN ");
+        text += list.value_or("list_distinct");
+        // The loop skips the literal's closing parenthesis.
+        copied = list ? ahead.peek().text.end() : ahead.peek().text.begin();
         reader = ahead;
     }
     return text.append(copied, condition.data() + condition.size());

@@ -212,6 +212,7 @@ port::Task<contract::Result<DdlCalls::Plan>> DdlCalls::plan(const ipc::WriteReco
         DLOG_CO_TRY(co_await check_log_ends(&log_, &change));
     }
     DLOG_CO_TRY(co_await admit(plan.deleted_partitions));
+    DLOG_CO_TRY(add_dependents(log_, plan.change.topics));
     co_return plan;
 }
 

@@ -1,6 +1,8 @@
-/// The engine keeps views and column types in step with DDL, but sees only the topics that its user
-/// may describe. The node rejects the changes that would leave another topic behind.
+/// The engine sees only the topics that its user may describe. So the node makes stored SQL follow
+/// a rename, and rejects the changes that would leave another topic behind.
 #pragma once
+
+#include <vector>
 
 #include "contract/error.h"
 #include "metadata/catalog/changes.h"
@@ -9,9 +11,13 @@
 
 namespace dlog::supervisor {
 
+/// Adds the topics whose SQL uses one that `changes` rename. The controller updates their names.
+[[nodiscard]] contract::Result<void> add_dependents(const NodeLog& log,
+                                                    std::vector<metadata::TopicChange>& changes);
+
 /// Fails with 2BP01, without naming the dependent, if the user may not describe a member of the
 /// namespace that `change` removes, a user of the type that it changes, or a view or function that
-/// refers to the table, column or function that it renames.
+/// cannot follow its rename.
 [[nodiscard]] contract::Result<void> check_hidden_dependents(const NodeLog& log,
                                                              const node::TopicView& topic,
                                                              const metadata::TopicChange& change);

@@ -25,6 +25,7 @@
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "schema/authors.h"
+#include "schema/dependencies.h"
 #include "schema/descriptor_settings.h"
 #include "schema/live.h"
 #include "snapshots/definitions/redefinition.h"
@@ -183,7 +184,8 @@ bool replaces_live_query(const node::Core& core, const metadata::AlterConfigs& r
     const metadata::TopicPtr topic = core.view->state().topic(resource.name);
     if (topic == nullptr || !topic->descriptor().is_live()) return false;
     return std::ranges::any_of(resource.changes, [&](const metadata::ConfigChange& change) {
-        if (change.name != schema::kLiveQuerySetting && change.name != schema::kLiveInputsSetting)
+        if (change.name != schema::kLiveQuerySetting && change.name != schema::kLiveInputsSetting &&
+            change.name != schema::kDependenciesSetting)
             return false;
 
         return change.operation != metadata::ConfigOperation::kSet ||
@@ -212,8 +214,8 @@ port::Task<metadata::AlterConfigsReply> alter_resources(const Request* request,
         if (reply[i].code != protocol::ErrorCode::kNone) continue;
         if (replaces_live_query(*request->core, alteration, resources[i])) {
             reply[i] = {protocol::ErrorCode::kInvalidConfig,
-                        "Configurations live.query and live.inputs can only be changed by CREATE "
-                        "OR REPLACE."};
+                        "Configurations live.query, live.inputs and sql.dependencies can only be "
+                        "changed by CREATE OR REPLACE."};
             continue;
         }
         if (!alteration.validate_only) {

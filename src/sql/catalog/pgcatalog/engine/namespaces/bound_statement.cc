@@ -49,7 +49,8 @@ class BoundStatement final : public contract::Statement {
         } catch (const std::exception& thrown) {
             return failure(error_from(duckdb::ErrorData(thrown), {}));
         }
-        ClientSql sql{sql_.text, std::make_shared<ClientNames>(context_, hooks_.expect_no_failure)};
+        ClientSql sql = sql_;
+        sql.names = std::make_shared<ClientNames>(context_, hooks_.expect_no_failure);
         DLOG_TRY_ASSIGN(auto prepared, hooks_.prepare(sql));
         const auto is_same = [](const contract::Column& one, const contract::Column& other) {
             return one.name == other.name && one.type == other.type && one.is_list == other.is_list;
@@ -101,10 +102,9 @@ class BoundStatement final : public contract::Statement {
 }  // namespace
 
 Result<std::unique_ptr<contract::Statement>> prepare_bound(duckdb::ClientContext& context,
-                                                           std::string_view text,
-                                                           BindingHooks hooks) {
-    if (starts_with_keywords(text, {"show"}) &&
-        trim(lower_ascii(evenly_spaced(text)), " ;") == "show tables") {
+                                                           ClientSql sql, BindingHooks hooks) {
+    if (starts_with_keywords(sql.text, {"show"}) &&
+        trim(lower_ascii(evenly_spaced(sql.text)), " ;") == "show tables") {
         // DuckDB lists topic names, which start with the name of a created database.
         const std::string prefix = names::database_topic(SessionScope(context).database);
         if (!prefix.empty())
@@ -112,8 +112,7 @@ Result<std::unique_ptr<contract::Statement>> prepare_bound(duckdb::ClientContext
                                   in_quotes(prefix, '\'') +
                                   "), '') AS name FROM (SHOW TABLES) ORDER BY 1"});
     }
-    ClientSql sql{std::string(text),
-                  std::make_shared<ClientNames>(context, hooks.expect_no_failure)};
+    sql.names = std::make_shared<ClientNames>(context, hooks.expect_no_failure);
     DLOG_TRY_ASSIGN(auto statement, hooks.prepare(sql));
     if (sql.names->is_empty()) return statement;
     return std::make_unique<BoundStatement>(context, std::move(sql), std::move(hooks),

@@ -3,7 +3,6 @@
 
 #include <functional>
 #include <memory>
-#include <string_view>
 
 #include "contract/engine.h"
 #include "duck/duckdb.h"
@@ -22,7 +21,7 @@ struct BindingHooks {
 /// As in PostgreSQL, the statement is prepared again if its names have a different meaning at an
 /// execution, because the search path or the objects in it have changed.
 contract::Result<std::unique_ptr<contract::Statement>> prepare_bound(duckdb::ClientContext& context,
-                                                                     std::string_view text,
+                                                                     ClientSql sql,
                                                                      BindingHooks hooks);
 
 }  // namespace dlog::duck

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "duck/duckdb.h"
 #include "pgcatalog/engine/namespaces/session_scope.h"
@@ -43,6 +44,12 @@ struct ClientSql {
     std::string text;
     /// Null if the text has full names, as internal and stored SQL does.
     std::shared_ptr<ClientNames> names = nullptr;
+    /// See `contract::Session::prepare`.
+    std::vector<std::string> parameter_types = {};
+
+    [[nodiscard]] ClientSql with_text(std::string other) const {
+        return {std::move(other), names, parameter_types};
+    }
 };
 
 }  // namespace dlog::duck
