@@ -17,7 +17,9 @@ def dbt(*words: str) -> list:
 
 def build(*words: str) -> None:
     for result in sorted(dbt("build", *words), key=lambda result: result.node.name):
-        print(result.node.name, result.status, result.message)
+        # PostgreSQL's command tag for a new materialized view is that of its query.
+        is_live = result.node.config.materialized == "materialized_view"
+        print(result.node.name, result.status, "" if is_live else result.message)
     show(
         "SELECT * FROM analytics.revenue ORDER BY 1",
         "SELECT * FROM analytics.ranking ORDER BY 1",

@@ -54,13 +54,13 @@ def test_ddl_fails_if_it_would_miss_an_object_that_the_user_may_not_describe(ses
                    CREATE FUNCTION eve_f() RETURNS int RETURN 1; CREATE SCHEMA eve_s""")
     root.execute("""CREATE VIEW private_view AS SELECT a, eve_f() AS f FROM eve_t;
                     CREATE TABLE private_table (e eve_e[], d eve_d)""")
-    changes = ["ALTER TABLE eve_t RENAME a TO c", "ALTER TABLE eve_t RENAME TO eve_u", "ALTER TYPE eve_e ADD VALUE 'y'",
-               "ALTER DOMAIN eve_d SET NOT NULL", "DROP TYPE eve_e CASCADE", "ALTER DOMAIN eve_d RENAME TO eve_c",
-               "ALTER FUNCTION eve_f SET SCHEMA eve_s"]
+    changes = ["ALTER TYPE eve_e ADD VALUE 'y'", "ALTER DOMAIN eve_d SET NOT NULL", "DROP TYPE eve_e CASCADE",
+               "ALTER DOMAIN eve_d RENAME TO eve_c", "ALTER FUNCTION eve_f SET SCHEMA eve_s"]
     for statement in changes:
         assert answer(eve, statement) == "error 2BP01", statement
         assert "private" not in eve.pgconn.get_error_message()
-    eve.execute("ALTER TABLE eve_t RENAME b TO d")
+    eve.execute("ALTER TABLE eve_t RENAME a TO c; ALTER TABLE eve_t RENAME TO eve_u; INSERT INTO eve_u VALUES (7, 8)")
+    assert root.execute("TABLE private_view").fetchall() == [(7, 1)]
     root.execute("DROP VIEW private_view; DROP TABLE private_table")
     for statement in changes:
         eve.execute(statement)

@@ -505,6 +505,9 @@ COPY t TO STDOUT (FORCE_QUOTE (a));
 
 -- spellings that the engine's grammar lacks
 SELECT pg_catalog.abs(-a) OPERATOR(pg_catalog.+) 1, 'pg_catalog.x' AS "pg_catalog" FROM t ORDER BY 1;
+SELECT 1 OPERATOR(pg_catalog.+) 2 OPERATOR(pg_catalog.*) 3, 2 * 3 OPERATOR(^) 2, 7 OPERATOR(/) 2, OPERATOR(-) 7 OPERATOR(%) 4;
+CREATE TABLE sums (n int DEFAULT 1 OPERATOR(pg_catalog.+) 2 CHECK (n OPERATOR(pg_catalog.-) 1 > 0));
+INSERT INTO sums DEFAULT VALUES RETURNING n;
 SELECT relname FROM "pg_catalog".pg_class c WHERE c.oid OPERATOR(pg_catalog.=) 't'::pg_catalog.regclass;
 SELECT name COLLATE pg_catalog.default FROM t WHERE name OPERATOR(pg_catalog.~) '^a' ORDER BY 1;
 SELECT id FROM t WHERE name <> ALL ('{ann,"o''k"}') AND id = ANY ('{1, 2,NULL}');

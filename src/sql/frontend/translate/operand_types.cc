@@ -225,6 +225,7 @@ class Operands {
         if (model == nullptr || !is_parameter(*operand)) return;
         names.insert(parameter_name(*operand));
         auto choice = duckdb::make_uniq<duckdb::CaseExpression>();
+        choice->SetAlias(operand->GetAlias());
         duckdb::CaseCheck check;
         check.when_expr = duckdb::make_uniq<duckdb::ConstantExpression>(Value::BOOLEAN(true));
         check.then_expr = std::move(operand);

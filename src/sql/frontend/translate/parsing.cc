@@ -37,7 +37,7 @@ std::optional<SyntaxError> try_to_parse(duckdb::Parser& parser, const std::strin
         SyntaxError failure{.error = duckdb::ErrorData(thrown), .place = text.size()};
         const auto& details = failure.error.ExtraInfo();
         if (failure.error.RawMessage().starts_with("SELECT locking clause"))
-            reject("rows cannot be locked in stored SQL",
+            reject("rows cannot be locked in stored SQL, or by TABLE",
                    "Lock them with a separate SELECT ... FOR UPDATE.");
         if (!failure.error.RawMessage().starts_with("syntax error")) throw;
         if (const auto place = details.find("position"); place != details.end()) {

@@ -311,7 +311,10 @@ std::string_view take_wrapped_operator(SqlReader& reader) {
     for (; reader.peek().kind == SqlToken::Kind::kSign && !reader.peek().is_sign(')');
          reader.skip())
         end = reader.peek().text.end();
-    return reader.take_sign(')') ? std::string_view(begin, end) : std::string_view();
+    // Without its wrapper, an arithmetic operator would get another precedence.
+    const bool is_arithmetic = end - begin == 1 && std::string_view("+-*/%^").contains(*begin);
+    return !is_arithmetic && reader.take_sign(')') ? std::string_view(begin, end)
+                                                   : std::string_view();
 }
 
 /// A quick check for a word in any case. It also looks into strings and comments.

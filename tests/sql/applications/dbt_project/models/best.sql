@@ -1,2 +1,2 @@
 {{ config(materialized='materialized_view') }}
-select max(total) as total from {{ ref('revenue') }}
+select count(*) as customers from {{ ref('revenue') }}
