@@ -28,6 +28,7 @@
 #include "session/session.h"
 #include "session/statement.h"
 #include "session/transaction_block.h"
+#include "statements/parser/placeholders.h"
 #include "tables/authors.h"
 #include "tables/column_origins.h"
 #include "tables/stored_view.h"
@@ -191,7 +192,8 @@ class SessionDatabase : public ddl::Database {
     }
     Result<std::string> type_name(std::string_view type) override {
         auto name = in_transaction([&] {
-            return duckdb::TransformStringToLogicalType(std::string(type), context_).ToString();
+            const std::string text = parser::with_at_quoted(type).value_or(std::string(type));
+            return duckdb::TransformStringToLogicalType(text, context_).ToString();
         });
         if (name || name.error().sqlstate == sqlstate::kFeatureNotSupported ||
             name.error().sqlstate == sqlstate::kInvalidParameterValue)
