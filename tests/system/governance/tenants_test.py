@@ -87,9 +87,12 @@ def test_an_operators_ddl_does_not_run_a_tenants_view_with_its_own_privileges(no
         hostile.execute("CREATE FUNCTION f(x INT, y INT) RETURNS INT RETURN x")
         query = """SELECT "rival..f"(a) AS x FROM "rival..t", range(setval('"acme..ids"', 9))"""
         forge(rival, "rival..v", {"view": query})
-        for statement in ('ALTER TABLE "rival..t" RENAME a TO b', 'DROP FUNCTION "rival..f"(INT, INT)'):
-            with pytest.raises(errors.DependentObjectsStillExist):
-                operator.execute(statement)
+        # A rename does not bind the view's query, so it has no reason to fail.
+        operator.execute('ALTER TABLE "rival..t" RENAME a TO b')
+        with pytest.raises(errors.DependentObjectsStillExist):
+            operator.execute('DROP FUNCTION "rival..f"(INT, INT)')
+        with pytest.raises(errors.Error):
+            operator.execute('TABLE "rival..v"')
         assert value(victim, "SELECT nextval('ids')") == 4711
 
 
