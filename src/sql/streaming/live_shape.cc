@@ -4,22 +4,16 @@
 #include <set>
 
 #include "base/ascii.h"
-#include "base/bytes.h"
-#include "base/hex.h"
 #include "base/quotes.h"
 #include "base/sql_words.h"
-#include "crypto/digest/hash.h"
 #include "ddl/dependents.h"
+#include "ddl/recorded_columns.h"
 #include "serde/cdc/table_format.h"
 #include "statements/parser/fragments.h"
 #include "translate/dependencies.h"
 
 namespace dlog::duck {
 namespace {
-
-std::string sha256_text(const std::string& text) {
-    return hex(digest::hash_of(digest::Hash::kSha256, as_bytes(text)));
-}
 
 /// Returns the column's definition, with members in place of names.
 std::string describe_column(const contract::Topic& topic, const contract::Field& field) {
@@ -79,11 +73,11 @@ std::int64_t plan_shape(const LivePlan& plan, std::vector<contract::TopicPtr> to
                 described += describe_column(*topic, field) + (is_named ? ' ' + field.name : "");
         }
     }
-    return 1 + std::stoll(sha256_text(described).substr(0, 15), nullptr, 16);
+    return 1 + std::stoll(ddl::query_digest(described).substr(0, 15), nullptr, 16);
 }
 
 std::string view_hash_of(const contract::Topic& topic) {
-    return topic.view.empty() ? "" : sha256_text(topic.view).substr(0, 32);
+    return topic.view.empty() ? "" : ddl::query_digest(topic.view).substr(0, 32);
 }
 
 }  // namespace dlog::duck

@@ -186,8 +186,8 @@ TEST_CASE("the busiest node ends within 1.2 times the mean under skewed, shiftin
         CHECK_MESSAGE(cluster.imbalance() < 1.2, cluster.status());
     }
     const std::int64_t revisions = cluster.revisions();
-    // Nothing moves, unless a node has ended so close to its limit of 1.1 that noise takes it over.
-    // A replica move, which takes two revisions, is then correct.
+    // A balanced cluster makes no moves. But measurement noise can push a node above the limit of
+    // 1.1 if it is near it. A replica move, which takes two revisions, is then correct.
     const std::int64_t allowed = cluster.imbalance() < 1.08 ? 0 : 2 * std::max(1, count / 25);
     cluster.nodes.world.run_for(seconds(15));
     CHECK_MESSAGE(cluster.revisions() - revisions <= allowed, cluster.status());

@@ -20,10 +20,6 @@ namespace {
 /// Leaves room for the canonical form within the limit of a setting.
 constexpr std::size_t kRecordedBytesMax = 30 << 10;
 
-std::string query_digest(const std::string& query) {
-    return hex(digest::hash_of(digest::Hash::kSha256, as_bytes(query)));
-}
-
 /// `lines` has the types. Without it, the view has no record.
 Done save_record(Database& database, const std::string& view,
                  const std::optional<std::string>& lines) {
@@ -47,6 +43,10 @@ Done save_record(Database& database, const std::string& view,
 }
 
 }  // namespace
+
+std::string query_digest(const std::string& query) {
+    return hex(digest::hash_of(digest::Hash::kSha256, as_bytes(query)));
+}
 
 Done record_columns(Database& database, const std::string& view) {
     DLOG_TRY_ASSIGN(

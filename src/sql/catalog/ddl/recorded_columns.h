@@ -17,6 +17,8 @@ namespace dlog::ddl {
 /// `column` means any. Fails with 0A000 if the user may not alter one of these views.
 [[nodiscard]] Done record_columns_above(Database& database, const std::string& relation,
                                         const std::string& column);
+/// Returns the SHA-256 hash of the text, in hexadecimal.
+[[nodiscard]] std::string query_digest(const std::string& query);
 /// Returns no columns if there is no record for the view's current query.
 [[nodiscard]] std::vector<contract::Field> recorded_columns(const contract::Topic& view);
 /// Returns the columns of a table or view in the order of `*`. Empty if they are not declared.

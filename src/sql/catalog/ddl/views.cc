@@ -293,7 +293,7 @@ Done drop_views_of(Database& database, const std::string& table) {
         DLOG_TRY_ASSIGN(const auto topics, database.topics());
         for (const contract::TopicPtr& listed : topics) {
             if (!reads(database, *listed, name)) continue;
-            // Another transaction may be dropping or replacing the view.
+            // A concurrent transaction may drop or replace the view, so lock it and check again.
             DLOG_TRY_ASSIGN(const contract::TopicPtr view, database.lock(listed->name));
             if (view == nullptr || !reads(database, *view, name)) continue;
             const bool is_only_a_view = view->is_live() || view->fields.empty();

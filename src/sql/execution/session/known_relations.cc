@@ -125,7 +125,6 @@ std::vector<schema::Dependency> dependencies_in(duckdb::ClientContext& context,
     const std::set<std::string> words = identifiers_in(query);
     contract::Log& log = log_of(context);
     std::vector<schema::Dependency> objects;
-    std::set<std::string> seen;
     for (const names::Reference& each : find_references(query).references) {
         const auto written = written_name(each);
         const bool is_table =
@@ -140,10 +139,10 @@ std::vector<schema::Dependency> dependencies_in(duckdb::ClientContext& context,
             log.find((is_local ? names::database_topic(log.database()) : "") + *written)
                 .value_or(nullptr);
         if (topic == nullptr && !is_table) continue;
-        if (seen.insert(*written).second)
-            objects.push_back({*written, topic ? topic->name : *written});
+        const auto known = std::ranges::find(objects, *written, &schema::Dependency::written);
         schema::Dependency& object =
-            *std::ranges::find(objects, *written, &schema::Dependency::written);
+            known != objects.end() ? *known
+                                   : objects.emplace_back(*written, topic ? topic->name : *written);
         const bool has_own_columns = std::ranges::contains(each.parts, LogCatalog::kRecordsSchema);
         if (topic == nullptr || !is_table || has_own_columns || !object.columns.empty()) continue;
         for (const contract::Field& column : ddl::visible_columns(*topic)) {

@@ -19,7 +19,8 @@
 
 namespace dlog::duck {
 
-/// What a row's JSON object calls a renamed column. Only its member can be read back as a record.
+/// Selects the keys of a row's JSON object: stored member names, or current column names. They
+/// differ after a rename, and the record decoder needs member names.
 enum class ImageNames : std::uint8_t { kMembers, kColumns };
 
 /// The rows of a result. They count towards DuckDB's memory limit and may spill to disk.

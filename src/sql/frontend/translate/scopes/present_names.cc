@@ -69,7 +69,7 @@ ColumnAliases column_aliases(const Dependency& object, const contract::Topic& re
     return aliases;
 }
 
-/// What changes for one dependency.
+/// A renamed object, or one with renamed columns, and the column aliases that the query needs.
 struct PresentObject {
     const Dependency* object = nullptr;
     ColumnAliases aliases = {};
@@ -177,8 +177,7 @@ class NameUpdate {
     std::set<std::string> other_names_;
 };
 
-/// A renamed column of a view is found by its name in the query, and never by its position, so that
-/// the setting `view.columns` cannot give a dependent another column.
+/// Wraps the query in a SELECT that gives the view's renamed columns their new names.
 std::string with_renamed_outputs(const std::string& query, const contract::Topic& view) {
     if (!ddl::has_renamed_columns(view)) return query;
     const auto output = [](const contract::Field& column) {
